@@ -10,18 +10,18 @@ use crate::{
     shell::{Cmd, Failure, cmd, io_failure, print_line},
 };
 
-/// Minimum Node.js version (major, minor) that the panel's build tool needs.
-const MIN_NODE_VERSION: (u32, u32) = (20, 19);
+/// Minimum Node.js version (major, minor) with which the panel is built and tested.
+const MIN_NODE_VERSION: (u32, u32) = (26, 0);
 
 /// Version of the private copy of Node.js, which is installed from npm on systems with an older
 /// Node.js, such as Debian 12.
-const PRIVATE_NODE_VERSION: &str = "22.23.3";
+const PRIVATE_NODE_VERSION: &str = "26.15.1";
 
 /// Minimum version of npm. Earlier ones, as in Debian 12 and 13, reject the lock files.
 const MIN_NPM_VERSION: (u32, u32) = (11, 0);
 
 /// Package of the private copy of npm.
-const PRIVATE_NPM_PACKAGE: &str = "npm@11.19.1";
+const PRIVATE_NPM_PACKAGE: &str = "npm@12.2.3";
 
 /// Returns a command for `program` (`node`, `npm`) with a recent enough Node.js.
 pub(crate) fn js(program: &str) -> Result<Cmd, Failure> {

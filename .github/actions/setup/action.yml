@@ -11,4 +11,4 @@ runs:
         git config --global --add safe.directory "$PWD"
     - uses: actions/setup-node@v6
       with:
-        node-version: 22
+        node-version: 26

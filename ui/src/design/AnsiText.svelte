@@ -7,8 +7,10 @@
 </script>
 
 {#each ansiSpans(text) as span, index (index)}{#if span.classes.length === 0}{span.text}{:else}<span
-      class={span.classes}>{span.text}</span
-    >{/if}{/each}
+      class={span.classes}
+    >
+      {span.text}
+    </span>{/if}{/each}
 
 <style>
   .dim {

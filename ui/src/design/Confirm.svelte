@@ -56,8 +56,10 @@
         onclick={() => {
           close();
           onconfirm();
-        }}>{action}</Button
+        }}
       >
+        {action}
+      </Button>
     </div>
     {#if line !== undefined}<div class="line"><CommandLine {line} /></div>{/if}
   {/snippet}

@@ -77,8 +77,10 @@
         }}
         onpointerdown={hold}
         onpointerup={release}
-        onpointerleave={release}>{action}</Button
+        onpointerleave={release}
       >
+        {action}
+      </Button>
     </span>
   {/snippet}
 </Modal>

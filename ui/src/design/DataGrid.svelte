@@ -188,7 +188,7 @@
     <GridHead columns={shownColumns} {sort} bind:height={rowHeight} onsort={sortBy} />
     <div bind:this={body} class="space" role="rowgroup">
       {#each visible as row, position (id(row))}
-        {@const index = position < end - first ? first + position : activeIndex}
+        {const index = $derived(position < end - first ? first + position : activeIndex)}
         <GridRow
           {row}
           columns={shownColumns}

@@ -23,8 +23,10 @@
       title="Explain {about}"
       aria-haspopup="dialog"
       aria-expanded={opened}
-      onclick={open}><CircleQuestionMark aria-hidden="true" /></Button
+      onclick={open}
     >
+      <CircleQuestionMark aria-hidden="true" />
+    </Button>
   {/snippet}
   {#snippet body()}<div>{@render children()}</div>{/snippet}
 </Popover>

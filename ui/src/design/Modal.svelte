@@ -63,9 +63,9 @@
 >
   <header>
     <h2 {id}>{title}</h2>
-    <Button look="icon" small aria-label="Close" onclick={onclose} bind:element={closeButton}
-      ><X /></Button
-    >
+    <Button look="icon" small aria-label="Close" onclick={onclose} bind:element={closeButton}>
+      <X />
+    </Button>
   </header>
   <!-- A region that scrolls must be reachable by keyboard. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->

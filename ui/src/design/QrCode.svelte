@@ -29,8 +29,10 @@
         title="QR code"
         aria-haspopup="dialog"
         aria-expanded={opened}
-        onclick={open}><QrIcon aria-hidden="true" /></Button
+        onclick={open}
       >
+        <QrIcon aria-hidden="true" />
+      </Button>
     {/snippet}
     {#snippet body()}
       <QrImage {link} {what} />

@@ -15,7 +15,7 @@
 </script>
 
 {#if code}
-  {@const size = code.size + 2 * MARGIN}
+  {const size = $derived(code.size + 2 * MARGIN)}
   <svg
     viewBox="{-MARGIN} {-MARGIN} {size} {size}"
     role="img"

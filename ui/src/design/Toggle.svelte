@@ -12,8 +12,10 @@
     aria-checked={on}
     aria-labelledby="{id}-label"
     aria-describedby={hint ? `${id}-hint` : undefined}
-    onclick={() => onchange(!on)}><span class="knob"></span></button
+    onclick={() => onchange(!on)}
   >
+    <span class="knob"></span>
+  </button>
   <div>
     <p id="{id}-label" class="label">{label}</p>
     {#if hint}<p id="{id}-hint" class="quiet">{hint}</p>{/if}

@@ -124,8 +124,9 @@
                 <Button
                   reason={history.isLoading ? "In progress." : null}
                   onclick={() => history.loadOlder(knownEvents)}
-                  >{history.isLoading ? "Loading…" : "Load older"}</Button
                 >
+                  {history.isLoading ? "Loading…" : "Load older"}
+                </Button>
               {/if}
             </Empty>
           {:else}
@@ -153,8 +154,9 @@
               look="ghost"
               reason={history.isLoading ? "In progress." : null}
               onclick={() => history.loadOlder(knownEvents)}
-              >{history.isLoading ? "Loading…" : "Load older"}</Button
             >
+              {history.isLoading ? "Loading…" : "Load older"}
+            </Button>
           {:else}
             <span class="quiet">No older events. {history.retentionText}</span>
           {/if}

@@ -27,7 +27,7 @@
 {#if status === undefined}
   <p class="quiet" role="status">{fault ?? "Loading…"}</p>
 {:else}
-  {@const { addresses, domain, networks, services } = status}
+  {const { addresses, domain, networks, services } = $derived(status)}
   {#if fault !== undefined}<Note tone="warn">This page may be out of date. {fault}</Note>{/if}
   {#if reason !== null}<Note tone="idle">{reason}</Note>{/if}
 

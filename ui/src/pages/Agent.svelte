@@ -218,8 +218,10 @@
             small
             {reason}
             title="Hand the stack back to Docker Compose"
-            onclick={() => (released = [id])}>Release…</Button
-          >{/if}
+            onclick={() => (released = [id])}
+          >
+            Release…
+          </Button>{/if}
         {#if !isCopy}
           <MoreMenu
             name={id}
@@ -281,9 +283,9 @@
       <Section title="Tools" card>
         <Tools name={specName} running={statusOf(agent) === "running"} {nodeName} />
       </Section>
-      <Section title="Use in your assistant" card
-        >{#key specName}<ConnectAssistant server={specName} />{/key}</Section
-      >
+      <Section title="Use in your assistant" card>
+        {#key specName}<ConnectAssistant server={specName} />{/key}
+      </Section>
     {:else if tab === "try"}
       <Section title="Make a call" card>
         <Console name={id} {nodeName} running={statusOf(agent) === "running"} />

@@ -73,9 +73,9 @@
     </Section>
   {/if}
   {#if agent.last_exit !== null && statusOf(agent) !== "stopped"}
-    <Section title="Last exit" card
-      ><LastExit exit={agent.last_exit} at={agent.last_exit_at} /></Section
-    >
+    <Section title="Last exit" card>
+      <LastExit exit={agent.last_exit} at={agent.last_exit_at} />
+    </Section>
   {/if}
 {/if}
 {#if singleName !== undefined && agent.runtime.kind === "project" && !agent.runtime.standalone}
@@ -83,7 +83,7 @@
 {/if}
 {#if acceptsCalls}<Methods name={group.id} />{/if}
 {#if agent.runtime.kind !== "project" && agent.runtime.kind !== "endpoint"}
-  {@const members = group.agents.map(({ id }) => id)}
+  {const members = $derived(group.agents.map(({ id }) => id))}
   <AgentCalls name={group.id} {members} {nodeName} />
   <AgentLocks name={group.id} {members} {nodeName} />
 {/if}

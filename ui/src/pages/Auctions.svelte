@@ -178,15 +178,17 @@
               <Plus aria-hidden="true" />Reserve
             </Button>
           {:else if view === "ledger"}
-            <Button aria-haspopup="dialog" onclick={() => (dialog = "allowances")}
-              >Allowances</Button
-            >
+            <Button aria-haspopup="dialog" onclick={() => (dialog = "allowances")}>
+              Allowances
+            </Button>
             <Button onclick={() => setQuery({ view: "costs" })}>Costs</Button>
             <Button
               reason={workerReason()}
               aria-haspopup="dialog"
-              onclick={() => (dialog = "start")}>Start an auction</Button
+              onclick={() => (dialog = "start")}
             >
+              Start an auction
+            </Button>
           {:else}
             <Button onclick={() => setQuery({ view: "ledger" })}>Accounts</Button>
           {/if}
@@ -229,8 +231,10 @@
           <Button
             reason={operatorReason() ?? deviceReason()}
             aria-haspopup="dialog"
-            onclick={() => (dialog = "reserve")}>Reserve a computer</Button
+            onclick={() => (dialog = "reserve")}
           >
+            Reserve a computer
+          </Button>
         </Empty>
       {:else}
         <NameOffer />

@@ -96,9 +96,9 @@
         </p>
       </div>
       <div class="buttons">
-        <Button small reason={manageFault(id, "observer")} onclick={() => (dialog = "rename")}
-          >Rename</Button
-        >
+        <Button small reason={manageFault(id, "observer")} onclick={() => (dialog = "rename")}>
+          Rename
+        </Button>
         <div data-do="person">
           <NamePerson
             at={{ node: id }}
@@ -115,8 +115,10 @@
         <Button
           small
           reason={operatorReason() ?? deviceReason()}
-          onclick={() => (dialog = "reserve")}>Reserve…</Button
+          onclick={() => (dialog = "reserve")}
         >
+          Reserve…
+        </Button>
         <Button small onclick={() => (dialog = "log")}>Log</Button>
         <NodeActions
           {node}
@@ -130,8 +132,10 @@
             <Confirm
               action="Stop Covey"
               sentence="Its agents move to other computers where they can. This window stops working until you start Covey again."
-              onconfirm={stopNode}>Stop Covey…</Confirm
+              onconfirm={stopNode}
             >
+              Stop Covey…
+            </Confirm>
           {/if}
           {#if !cluster.alone}
             <Button small aria-haspopup="dialog" onclick={() => (retiring = node)}>

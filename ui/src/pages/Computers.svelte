@@ -88,8 +88,9 @@
             aria-pressed={showsRebalance}
             aria-keyshortcuts="g b"
             onclick={() => (showsRebalance ? setQuery({ show: null }) : perform("rebalance"))}
-            >Rebalance</Button
           >
+            Rebalance
+          </Button>
           <Button onclick={() => go({ page: "computers", query: { do: "join" } })}>
             <Plus aria-hidden="true" />Connect a computer
           </Button>

@@ -41,8 +41,10 @@
     <Button
       small
       reason={check.running ? "In progress. Takes up to 5 seconds." : null}
-      onclick={runDoctor}>Check now</Button
+      onclick={runDoctor}
     >
+      Check now
+    </Button>
   {/snippet}
   <p class="lead" role="status">
     {#if report === null && check.fault === null}

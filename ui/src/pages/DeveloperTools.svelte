@@ -53,10 +53,10 @@
     Loading…
   {:else if view.group === null}
     <StatusMark tone="bad" label="Unavailable" />
-    <span class="quiet"
-      >The consensus data of this computer cannot be used. See this computer's log for the cause.
-      Agents keep running.</span
-    >
+    <span class="quiet">
+      The consensus data of this computer cannot be used. See this computer's log for the cause.
+      Agents keep running.
+    </span>
   {:else}
     <StatusMark {...groupStatus(view.group)} />
     <span class="quiet">{groupSentence(view.group)}</span>
@@ -146,9 +146,9 @@
       <Section title="Variables" card>
         {#snippet tools()}
           {#if isWorker}
-            <Button small aria-haspopup="dialog" onclick={() => (isCreatingVariable = true)}
-              >Create variable…</Button
-            >
+            <Button small aria-haspopup="dialog" onclick={() => (isCreatingVariable = true)}>
+              Create variable…
+            </Button>
           {/if}
         {/snippet}
         <Variables
@@ -203,14 +203,16 @@
 {/if}
 
 {#snippet reopen(row: number)}
-  {@const decision = decisions[row]}
+  {const decision = $derived(decisions[row])}
   {#if decision}
     <Confirm
       action="Reopen {decision.question}"
       line={commandLineOf("decision.reopen", decision.question)}
       sentence="Deletes the answer, {decision.value}. The next proposed answer is final, even if programs already used this one."
-      onconfirm={() => reopenDecision(decision.question)}>Reopen…</Confirm
+      onconfirm={() => reopenDecision(decision.question)}
     >
+      Reopen…
+    </Confirm>
   {/if}
 {/snippet}
 

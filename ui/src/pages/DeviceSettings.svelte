@@ -26,7 +26,7 @@
 {:else if !https.view.ok}
   <p class="quiet" role="status">{https.view.text}</p>
 {:else}
-  {@const { authority, certificates, addresses, uncovered } = https.view.value}
+  {const { authority, certificates, addresses, uncovered } = $derived(https.view.value)}
   <Note tone="idle">
     {#if hasDomain}
       Names under {domain} don't need the certificate of the cluster. Check their certificate and port
@@ -36,9 +36,9 @@
     {/if}
     <a href={pageHref("settings", { tab: "address" })}>Address and domain</a>.
   </Note>
-  <Section title="Certificate of the cluster" card
-    ><ClusterCertificate {authority} {hasDomain} /></Section
-  >
+  <Section title="Certificate of the cluster" card>
+    <ClusterCertificate {authority} {hasDomain} />
+  </Section>
   <Section title="Panel on other devices" card>
     {#if https.devices?.ok}
       <PairedDevices devices={https.devices.value} hasHttps={authority !== null || hasDomain}>

@@ -138,8 +138,8 @@
     >
       {#snippet icon(agent, small)}<AppIcon {agent} {small} />{/snippet}
       {#snippet uptime({ id, replica_of })}
-        {@const strips = recentStrips()}
-        {@const cells = strips?.cells.get(replica_of ?? id)}
+        {const strips = $derived(recentStrips())}
+        {const cells = $derived(strips?.cells.get(replica_of ?? id))}
         {#if strips && cells}<RecentUptime quiet {cells} spanMs={strips.range.spanS * 1_000} />{/if}
       {/snippet}
     </Picture>

@@ -36,7 +36,7 @@
 </script>
 
 {#each visibleQuestions as summary (summary.id)}
-  {@const question = questions.get(summary)}
+  {const question = $derived(questions.get(summary))}
   {#if question}
     <Question
       {question}

@@ -156,8 +156,10 @@
               look={use.id === "people" ? "primary" : "plain"}
               reason={startReason}
               aria-haspopup="dialog"
-              onclick={() => (form = use.id)}>{use.label}…</Button
+              onclick={() => (form = use.id)}
             >
+              {use.label}…
+            </Button>
           {/each}
           <MoreSessions
             protocols={sessions.protocols}

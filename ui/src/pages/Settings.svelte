@@ -70,8 +70,10 @@
         <li>
           <a
             href={pageHref("settings", { tab: value })}
-            aria-current={value === tab.value && terms.length === 0 ? "true" : undefined}>{label}</a
+            aria-current={value === tab.value && terms.length === 0 ? "true" : undefined}
           >
+            {label}
+          </a>
         </li>
       {/each}
     </ul>

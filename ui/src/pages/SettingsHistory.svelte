@@ -15,8 +15,10 @@
       action="Reset all settings"
       sentence="Returns every setting to its default, and removes your own rules and notification addresses. You can undo this."
       reason={operatorReason()}
-      onconfirm={() => settings.reset()}>Reset all…</Confirm
+      onconfirm={() => settings.reset()}
     >
+      Reset all…
+    </Confirm>
   {/snippet}
   <Versions
     versions={settings.versions}

@@ -56,8 +56,10 @@
         onclick={() => {
           saveFile("covey-report.json", JSON.stringify(report, null, 2), "application/json");
           isOpen = false;
-        }}>Save report</Button
+        }}
       >
+        Save report
+      </Button>
     {/snippet}
   </Modal>
 {/if}

@@ -222,7 +222,11 @@ mod tests {
         let packages = npm_packages(&read(&places::root().join("ui/package-lock.json")).unwrap());
 
         let has = |name: &str| packages.iter().any(|package| package.name == name);
-        assert!(["svelte", "clsx", "@fontsource-variable/inter"].into_iter().all(has));
+        assert!(
+            ["svelte", "esm-env", "@fontsource-variable/inter"]
+                .into_iter()
+                .all(has)
+        );
         assert!(!has("eslint"));
     }
 

@@ -103,7 +103,7 @@
 </script>
 
 {#snippet card({ title, Icon, text, run }: typeof IMPORT)}
-  {@const textId = `${id}-${title.replaceAll(" ", "-")}`}
+  {const textId = $derived(`${id}-${title.replaceAll(" ", "-")}`)}
   <div class="card">
     <Icon aria-hidden="true" />
     <button type="button" aria-describedby={textId} onclick={run}>{title}</button>

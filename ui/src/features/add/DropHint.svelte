@@ -30,10 +30,10 @@
     <FileDown aria-hidden="true" />
     <strong>Drop to add</strong>
     {#if !hasForm}
-      <span class="quiet"
-        >A script, a folder, a compose file, a Procfile, an MCP file or a workflow. Nothing starts
-        before you agree.</span
-      >
+      <span class="quiet">
+        A script, a folder, a compose file, a Procfile, an MCP file or a workflow. Nothing starts
+        before you agree.
+      </span>
     {/if}
   </p>
 </div>

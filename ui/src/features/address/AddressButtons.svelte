@@ -23,8 +23,10 @@
     'your services'} at {ip}, or under any name that points to it. Nothing is stopped."
   {reason}
   line={addressLine("address.remove", stack)}
-  onconfirm={() => virtualAddresses.removeAddress(stack)}>Remove…</Confirm
+  onconfirm={() => virtualAddresses.removeAddress(stack)}
 >
+  Remove…
+</Confirm>
 {#if isChanging}
   <AddressDialog present={address} {networks} onclose={() => (isChanging = false)} />
 {/if}

@@ -54,9 +54,9 @@
       {/if}
     </p>
   {:else}
-    <Note tone="warn"
-      >This computer isn't in your home network, so it can't check that the address is free.</Note
-    >
+    <Note tone="warn">
+      This computer isn't in your home network, so it can't check that the address is free.
+    </Note>
   {/each}
   <TextField
     label="IP address"

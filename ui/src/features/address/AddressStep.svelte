@@ -38,7 +38,7 @@
       </Button>
     </div>
   {:else}
-    {@const { tone, text } = describeAddress(address)}
+    {const { tone, text } = $derived(describeAddress(address))}
     <Note {tone}><strong>{address.ip}</strong> {text}</Note>
   {/if}
 </Card>

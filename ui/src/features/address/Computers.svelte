@@ -12,7 +12,7 @@
 
 <ul aria-label="Computers for {address.ip}" aria-live="polite">
   {#each address.computers as computer (computer.node)}
-    {@const { tone, text } = describeComputer(computer, address)}
+    {const { tone, text } = $derived(describeComputer(computer, address))}
     <li>
       <Note {tone}><strong>{computer.name}</strong> {text}</Note>
       {#if computer.command !== null}

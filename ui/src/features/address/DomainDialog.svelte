@@ -66,7 +66,7 @@
   />
   {#if provider !== undefined}
     {#each provider.fields as { key, label, is_secret, default: fallback } (key)}
-      {@const Input = is_secret ? SecretField : TextField}
+      {const Input = $derived(is_secret ? SecretField : TextField)}
       <Input
         {label}
         placeholder={fallback ?? ""}
@@ -105,9 +105,9 @@
   <p>
     By getting the certificate, you accept the
     {#if request.acme_url === null}
-      <a href="https://letsencrypt.org/repository/" target="_blank" rel="noopener"
-        >terms of Let's Encrypt</a
-      >. It's free, and lists your domain in public certificate logs.
+      <a href="https://letsencrypt.org/repository/" target="_blank" rel="noopener">
+        terms of Let's Encrypt
+      </a>. It's free, and lists your domain in public certificate logs.
     {:else}
       terms of that certificate authority.
     {/if}

@@ -47,8 +47,10 @@
           sentence="You rarely need this, because Covey renews the certificate by itself. Let's Encrypt issues at most five a week for the same name."
           {reason}
           line={commandLineOf("domain.renew")}
-          onconfirm={renew}>Renew…</Confirm
+          onconfirm={renew}
         >
+          Renew…
+        </Confirm>
       {/if}
       <Button small {reason} onclick={edit}>Change…</Button>
       <Confirm
@@ -56,8 +58,10 @@
         sentence="The names under your domain stop working, also for paired phones. Covey deletes the certificate and its copy of your token. Your DNS record stays."
         {reason}
         line={commandLineOf("domain.remove")}
-        onconfirm={() => virtualAddresses.removeDomain()}>Remove…</Confirm
+        onconfirm={() => virtualAddresses.removeDomain()}
       >
+        Remove…
+      </Confirm>
     {/if}
   {/snippet}
   {#if domain === null}
@@ -67,9 +71,9 @@
     </p>
     {#if address !== undefined}
       <div>
-        <Button look={address.state === "held" ? "primary" : "plain"} {reason} onclick={edit}
-          >Add your domain…</Button
-        >
+        <Button look={address.state === "held" ? "primary" : "plain"} {reason} onclick={edit}>
+          Add your domain…
+        </Button>
       </div>
     {/if}
   {:else}

@@ -35,6 +35,7 @@
     options={Object.fromEntries(ports.map((number) => [number, { label: String(number) }]))}
     bind:value={port}
   />
-  {#if internet}<Note tone="warn">Anybody on the internet can reach the port that you choose.</Note
-    >{/if}
+  {#if internet}<Note tone="warn">
+      Anybody on the internet can reach the port that you choose.
+    </Note>{/if}
 </ChangeDialog>

@@ -39,17 +39,18 @@
 
 <Card title="4. DNS record">
   {#snippet buttons()}
-    {#if lookupKey !== undefined}<Button small onclick={() => manualChecks++}>Check again</Button
-      >{/if}
+    {#if lookupKey !== undefined}<Button small onclick={() => manualChecks++}>
+        Check again
+      </Button>{/if}
   {/snippet}
   {#if domain === undefined}
     <p class="quiet">
       With a domain, you create one record at your DNS provider, and Covey checks it.
     </p>
   {:else if ip === undefined}
-    <Note tone="warn"
-      >The names under {domain} don't work until you choose an address in step 1.</Note
-    >
+    <Note tone="warn">
+      The names under {domain} don't work until you choose an address in step 1.
+    </Note>
   {:else}
     <div role="status">
       {#if result === undefined}

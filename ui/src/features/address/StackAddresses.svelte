@@ -31,7 +31,7 @@
 </script>
 
 {#each stackAddresses as address (address.stack)}
-  {@const { tone, text } = describeAddress(address)}
+  {const { tone, text } = $derived(describeAddress(address))}
   <Card title="Address of {address.stack}">
     {#snippet buttons()}<AddressButtons {address} {networks} {reason} />{/snippet}
     <Note {tone}><strong>{address.ip}</strong> {text}</Note>
@@ -41,9 +41,9 @@
 {#if otherStacks.length > 0}
   <Card title="An address for one stack">
     {#snippet buttons()}
-      <Button small reason={reason ?? linuxReason(cluster.nodes)} onclick={() => (isAdding = true)}
-        >Add…</Button
-      >
+      <Button small reason={reason ?? linuxReason(cluster.nodes)} onclick={() => (isAdding = true)}>
+        Add…
+      </Button>
     {/snippet}
     <p class="quiet">
       Give a stack its own IP address if it needs UDP or its clients' real addresses, as Pi-hole or

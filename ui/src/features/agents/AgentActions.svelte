@@ -43,17 +43,19 @@
   run: () => unknown,
 )}
   {#if agents.length > DANGER_THRESHOLD}
-    <Danger action="{label} {what}" name={what} effects={[effect]} {reason} onconfirm={run}
-      >{label}…</Danger
-    >
+    <Danger action="{label} {what}" name={what} effects={[effect]} {reason} onconfirm={run}>
+      {label}…
+    </Danger>
   {:else}
     <Confirm
       action="{label} {what}"
       sentence={effect}
       {reason}
       line={isName ? commandLineOf(id, what) : undefined}
-      onconfirm={run}>{label}</Confirm
+      onconfirm={run}
     >
+      {label}
+    </Confirm>
   {/if}
 {/snippet}
 
@@ -62,9 +64,9 @@
 {/if}
 {#if idle}
   {#if agents.every((agent) => canResume(agent))}
-    <Button small look="primary" {reason} title="Continues with its state" onclick={actions.resume}
-      >Resume</Button
-    >
+    <Button small look="primary" {reason} title="Continues with its state" onclick={actions.resume}>
+      Resume
+    </Button>
   {/if}
   <Button small {reason} onclick={actions.restart}>Restart</Button>
 {:else}

@@ -35,12 +35,12 @@
     <dd>
       {ago(copy.taken, now)}{#if copy.pause_us !== null && copy.pause_us >= NOTICEABLE_PAUSE_US}<br
         />
-        <span class="quiet"
-          >Taking the snapshot paused the program for {formatMicros(copy.pause_us)}.</span
-        >{/if}
+        <span class="quiet">
+          Taking the snapshot paused the program for {formatMicros(copy.pause_us)}.
+        </span>{/if}
     </dd>
     {#if copy.slowdown}
-      {@const maxLoss = span(copy.slowdown.max_loss_s * 1_000)}
+      {const maxLoss = $derived(span(copy.slowdown.max_loss_s * 1_000))}
       <dt>Snapshots</dt>
       <dd>
         every {span(copy.slowdown.interval_s * 1_000)}, because a large file keeps changing<br />

@@ -71,19 +71,21 @@
         <span class="clip">on <a href={nodeHref(agent.node)}>{nodeName(agent.node)}</a></span>
       {/if}
       {#if agent.moving_to !== undefined}
-        <span class="clip"
-          >moving to <a href={nodeHref(agent.moving_to)}>{nodeName(agent.moving_to)}</a></span
-        >
+        <span class="clip">
+          moving to <a href={nodeHref(agent.moving_to)}>{nodeName(agent.moving_to)}</a>
+        </span>
       {/if}
       {#if agent.since !== null}
         <span class="quiet" title={formatDateTime(agent.since)}>for {span(now - agent.since)}</span>
       {/if}
     {/if}
-    <span class="kind quiet"><KindIcon kind={kindOf(agent)} size={14} />{KINDS[kindOf(agent)]}</span
-    >
+    <span class="kind quiet">
+      <KindIcon kind={kindOf(agent)} size={14} />{KINDS[kindOf(agent)]}
+    </span>
     {#if agent.replica_of !== null && !isReplicaSet(group)}
-      <span class="quiet">copy of <a href={agentHref(agent.replica_of)}>{agent.replica_of}</a></span
-      >
+      <span class="quiet">
+        copy of <a href={agentHref(agent.replica_of)}>{agent.replica_of}</a>
+      </span>
     {/if}
   </p>
   {#if address && !isShared}

@@ -32,7 +32,7 @@
 </script>
 
 {#if reading}
-  {@const { lease, at } = reading}
+  {const { lease, at } = $derived(reading)}
   <Section title="Exclusive lease" card>
     <Properties>
       <dt>Computer</dt>

@@ -105,11 +105,11 @@
         </span>
       </span>
     {:else if key === "uptime"}
-      {@const uptime = weekOf(group.id)}
+      {const uptime = $derived(weekOf(group.id))}
       {#if uptime}<RecentUptime cells={uptime.strip} spanMs={WEEK_MS} />{/if}
     {:else if key === "state"}
-      {@const status = worstStatus(group)}
-      {@const [problem] = problemsOf(group, problems)}
+      {const status = $derived(worstStatus(group))}
+      {const [problem] = $derived(problemsOf(group, problems))}
       <span class="health" title={problem?.text}>
         {#if problem && status === "running"}
           <StatusMark tone="warn" label="Problem" />
@@ -118,7 +118,7 @@
         {/if}
       </span>
     {:else}
-      {@const address = addressOf(group.agents[0])}
+      {const address = $derived(addressOf(group.agents[0]))}
       <!-- Not a tab stop: Enter opens the agent's page, which has the same link. -->
       {#if address}<AgentAddress {address} tabindex={-1} />{/if}
     {/if}

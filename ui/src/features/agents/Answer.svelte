@@ -22,7 +22,7 @@
   </p>
   <pre>{formatValue(result.value.value)}</pre>
 {:else}
-  {@const error = agentErrorOf(result.fault)}
+  {const error = $derived(agentErrorOf(result.fault))}
   <p class="from fault"><code>{call}</code> failed: {error?.message ?? result.text}</p>
   {#if error?.traceback}<pre class="traceback">{error.traceback}</pre>{/if}
 {/if}

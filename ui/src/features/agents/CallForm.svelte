@@ -74,10 +74,10 @@
 
 <form onsubmit={send}>
   {#each args as arg (arg.name)}
-    {@const label = labelOf(arg)}
-    {@const fault = parsed.faults[arg.name]}
-    {@const text = () => texts[arg.name] ?? ""}
-    {@const change = (text: string) => (texts[arg.name] = text)}
+    {const label = $derived(labelOf(arg))}
+    {const fault = $derived(parsed.faults[arg.name])}
+    {const text = $derived(() => texts[arg.name] ?? "")}
+    {const change = $derived((text: string) => (texts[arg.name] = text))}
     {#if arg.choices.length > 0}
       <SelectField {label} hint={arg.hint} options={optionsOf(arg)} bind:value={text, change} />
     {:else if arg.type === "number" || arg.type === "integer"}

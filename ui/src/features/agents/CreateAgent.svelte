@@ -240,7 +240,7 @@
   <form id="create-agent" novalidate onsubmit={submit}>
     {#if jsonText === undefined}
       {#if dropped}
-        {@const isWeb = draft.template === "web"}
+        {const isWeb = $derived(draft.template === "web")}
         <p class="guess">
           This looks like {isWeb ? "a web service" : "a program without a web page"}.
           <Button small onclick={() => (draft = switchTemplate(draft, isWeb ? "program" : "web"))}>
@@ -353,8 +353,10 @@
         look="ghost"
         aria-pressed={jsonText !== undefined}
         reason={jsonText === undefined || form ? null : "The form cannot show this JSON."}
-        onclick={toggleJson}>{jsonText === undefined ? "JSON" : "Form"}</Button
+        onclick={toggleJson}
       >
+        {jsonText === undefined ? "JSON" : "Form"}
+      </Button>
     </span>
     <Button onclick={onclose}>Cancel</Button>
     <Button

@@ -32,9 +32,9 @@
     {/if}
     <p>
       Used Covey before?
-      <Button {reason} onclick={() => go({ page: "backup", query: { do: "restore" } })}
-        >Restore from a backup</Button
-      >
+      <Button {reason} onclick={() => go({ page: "backup", query: { do: "restore" } })}>
+        Restore from a backup
+      </Button>
     </p>
   </div>
 </Empty>

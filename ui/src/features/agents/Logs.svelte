@@ -174,9 +174,9 @@
         <p class="place">{nodeName(line.node)}</p>
       {/if}
       <p class={["line", line.stream]}>
-        <time title={formatDateTime(line.at)}>{timeOfDay(line.at)}</time><span
-          ><AnsiText text={line.text} />{repetitions(line)}</span
-        >
+        <time title={formatDateTime(line.at)}>{timeOfDay(line.at)}</time><span>
+          <AnsiText text={line.text} />{repetitions(line)}
+        </span>
       </p>
     {/each}
   </LogPane>

@@ -67,8 +67,10 @@
         small
         reason={disabledReason}
         title="Hand the marked stacks back to Docker Compose"
-        onclick={() => onrelease(stacks)}>Release…</Button
+        onclick={() => onrelease(stacks)}
       >
+        Release…
+      </Button>
     {/if}
     <Danger
       action="Remove {what}"
@@ -78,8 +80,10 @@
         `Stops ${what}.`,
         "Deletes their settings, files and saved state on every computer. This cannot be undone.",
       ]}
-      onconfirm={() => bulk.remove(names)}>Remove…</Danger
+      onconfirm={() => bulk.remove(names)}
     >
+      Remove…
+    </Danger>
     <Button small look="ghost" onclick={onall}>Mark all</Button>
     <Button small look="ghost" onclick={onclear}>Clear marks</Button>
   </section>

@@ -23,12 +23,12 @@
           <th scope="col" class="method">Method</th>
           <th scope="col" class="number" title="Since the last start">Calls</th>
           <th scope="col" class="number">Failed</th>
-          <th scope="col" class="number" title="Half of the answers came within this time"
-            >Median</th
-          >
-          <th scope="col" class="number spare" title="95 % of the answers came within this time"
-            >p95</th
-          >
+          <th scope="col" class="number" title="Half of the answers came within this time">
+            Median
+          </th>
+          <th scope="col" class="number spare" title="95 % of the answers came within this time">
+            p95
+          </th>
         </tr>
       </thead>
       <tbody>

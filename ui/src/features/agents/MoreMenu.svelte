@@ -27,8 +27,10 @@
       aria-label="More actions"
       aria-haspopup="dialog"
       aria-expanded={opened}
-      onclick={open}><Ellipsis /></Button
+      onclick={open}
     >
+      <Ellipsis />
+    </Button>
   {/snippet}
   {#snippet body({ close })}
     <div>
@@ -38,8 +40,10 @@
           onclick={() => {
             close();
             onduplicate();
-          }}>Duplicate</Button
+          }}
         >
+          Duplicate
+        </Button>
       {/if}
       <Button
         look="danger"
@@ -47,8 +51,10 @@
         onclick={() => {
           close();
           removing = true;
-        }}>Remove…</Button
+        }}
       >
+        Remove…
+      </Button>
     </div>
   {/snippet}
 </Popover>

@@ -55,8 +55,10 @@
         chosenNode = undefined;
         void loadExclusions();
         open();
-      }}>Move…</Button
+      }}
     >
+      Move…
+    </Button>
   {/snippet}
   {#snippet body({ close })}
     <label>
@@ -68,11 +70,11 @@
       >
         <option value="" disabled={strategy === "pinned"}>Any suitable computer</option>
         {#each nodes.filter(({ id, state }) => state === "alive" || id === pin) as node (node.id)}
-          <option value={node.id}
-            >{node.name}{node.id === pin ? " (preferred)" : ""}{excluded.has(node.id)
+          <option value={node.id}>
+            {node.name}{node.id === pin ? " (preferred)" : ""}{excluded.has(node.id)
               ? " (excluded)"
-              : ""}</option
-          >
+              : ""}
+          </option>
         {/each}
       </select>
     </label>
@@ -86,8 +88,10 @@
         onclick={() => {
           close();
           onmove(target === "" ? null : target);
-        }}>Move {what}</Button
+        }}
       >
+        Move {what}
+      </Button>
     </div>
     {#if isName}
       <div class="line">

@@ -26,8 +26,9 @@
     <li>
       <p class="when">
         <strong class={{ bad: outage.is_ongoing }}>{outageLength(outage)}</strong>
-        <span class="quiet" title={formatDateTime(outage.from)}>{formatTime(outage.from, now)}</span
-        >
+        <span class="quiet" title={formatDateTime(outage.from)}>
+          {formatTime(outage.from, now)}
+        </span>
       </p>
       <div>
         <p>{outage.cause}</p>
@@ -42,9 +43,9 @@
   {/each}
 </ul>
 {#if shown.length < outages.length}
-  <Button small onclick={() => (isUnfolded = true)}
-    >Show {count(outages.length - shown.length)} more</Button
-  >
+  <Button small onclick={() => (isUnfolded = true)}>
+    Show {count(outages.length - shown.length)} more
+  </Button>
 {:else if outages.length < total}
   <p class="quiet">These are the latest {count(outages.length)} of {count(total)} outages.</p>
 {/if}

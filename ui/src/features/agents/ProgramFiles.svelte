@@ -77,10 +77,10 @@
       {#if draft.tree !== ""}
         <li>
           <Folder aria-hidden="true" />
-          <span class="stored"
-            >These are the current files. If you add a file with the same name, it replaces the old
-            one.</span
-          >
+          <span class="stored">
+            These are the current files. If you add a file with the same name, it replaces the old
+            one.
+          </span>
           {@render remove("the present files", () => (draft.tree = ""))}
         </li>
       {/if}

@@ -18,9 +18,9 @@
 
 <span class="uptime" title={describeTotals(totals).join(", ")}>
   <UptimeStrip small {cells} {spanMs} />
-  <span class="share"
-    >{quiet && totals.down_ms === 0 ? "" : formatRecentUptime(totals, spanMs)}</span
-  >
+  <span class="share">
+    {quiet && totals.down_ms === 0 ? "" : formatRecentUptime(totals, spanMs)}
+  </span>
 </span>
 
 <style>

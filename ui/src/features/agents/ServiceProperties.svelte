@@ -8,8 +8,8 @@
 </script>
 
 {#each servicesOf(project) as [name, service] (name)}
-  {@const access = accessOf(service)}
-  {@const dependencies = Object.keys(service.depends_on)}
+  {const access = $derived(accessOf(service))}
+  {const dependencies = $derived(Object.keys(service.depends_on))}
   <dt>Service {name}</dt>
   <dd>
     <code>{[service.image, ...service.command].join(" ")}</code>

@@ -43,13 +43,13 @@
   <div>
     <p>
       <StatusMark tone="warn" label="Warning" bare />
-      <span
-        >All running copies are on {nodeName(host)}. If that computer fails, the service is
-        interrupted.</span
-      >
+      <span>
+        All running copies are on {nodeName(host)}. If that computer fails, the service is
+        interrupted.
+      </span>
     </p>
     {#if target && lastCopy !== undefined}
-      {@const { node, name } = target}
+      {const { node, name } = $derived(target)}
       <Button small {reason} onclick={() => moveAgent(lastCopy, node)}>
         Move a copy to {name}
       </Button>

@@ -106,9 +106,9 @@
       <StatusMark tone="ok" label="Survives" bare />
       <p>
         If {nodeName(host)} is lost: continues on
-        {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}
-            >{nodeName(target.to)}</a
-          >{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
+        {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}>
+            {nodeName(target.to)}
+          </a>{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
           with its data; only the latest changes can be missing{/if}
       </p>
       {#if target.without_services}
@@ -120,14 +120,16 @@
       {#if agent.tied_to}
         <p><a href={nodeHref(host)}>Test all stacks with a drill</a></p>
       {:else if target.to !== null && agent.phase === "running"}
-        {@const to = target.to}
-        {@const targetName = nodeName(to)}
+        {const to = $derived(target.to)}
+        {const targetName = $derived(nodeName(to))}
         <Confirm
           action="Test on {targetName}"
           sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address doesn't change. Keep this panel open."
           reason={test ? "Another test is in progress." : reason}
-          onconfirm={() => testFailover(name, to)}>Test the takeover</Confirm
+          onconfirm={() => testFailover(name, to)}
         >
+          Test the takeover
+        </Confirm>
       {/if}
     {:else}
       <StatusMark tone="warn" label="Does not survive" bare />
@@ -152,16 +154,18 @@
       {:else if remedy?.kind === "edit"}
         <Button small {reason} onclick={actions.edit}>Change placement</Button>
       {:else if remedy?.kind === "uncordon"}
-        {@const { node } = remedy}
-        <Button small {reason} onclick={() => actions.uncordon(node)}
-          >Take agents again on {node.name}</Button
-        >
+        {const { node } = $derived(remedy)}
+        <Button small {reason} onclick={() => actions.uncordon(node)}>
+          Take agents again on {node.name}
+        </Button>
       {:else if remedy?.node.this}
         <Confirm
           action="Allow agents"
           sentence="Any computer with the Operator or Admin role can then run programs here, with the same access as you."
-          onconfirm={actions.allow}>Allow on this computer</Confirm
+          onconfirm={actions.allow}
         >
+          Allow on this computer
+        </Confirm>
       {:else if remedy}
         <p class="quiet">
           To allow them, change Hosting on

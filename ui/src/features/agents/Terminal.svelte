@@ -125,8 +125,10 @@
       <Button
         type="submit"
         look="primary"
-        reason={reason ?? (agent ? null : "The agent is not running.")}>Open a terminal</Button
+        reason={reason ?? (agent ? null : "The agent is not running.")}
       >
+        Open a terminal
+      </Button>
     </div>
   </form>
 {/if}

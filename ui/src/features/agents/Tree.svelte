@@ -26,7 +26,7 @@
 
 <div class="tree list-card">
   {#each branches as { group, strategy, agents } (group)}
-    {@const restarts = agents.reduce((sum, agent) => sum + agent.restarts, 0)}
+    {const restarts = $derived(agents.reduce((sum, agent) => sum + agent.restarts, 0))}
     <details open>
       <summary>
         <strong>{group ?? "Dependencies without a group"}</strong>

@@ -95,9 +95,9 @@
       <span>{formatMinute(report.from, report.to)}</span>
       <span class="legend">
         {#each shownStates.toReversed() as state (state)}
-          <span class="key"
-            ><UptimeStrip small cells={[{ ...NO_TIME, [`${state}_ms`]: 1 }]} />{state}</span
-          >
+          <span class="key">
+            <UptimeStrip small cells={[{ ...NO_TIME, [`${state}_ms`]: 1 }]} />{state}
+          </span>
         {/each}
       </span>
       <span>now</span>

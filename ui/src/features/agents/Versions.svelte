@@ -48,30 +48,34 @@
   {/if}
   <ol>
     {#each versions as version, index (index)}
-      {@const { number, state, changes } = version}
-      {@const { mark, note } = describeVersion(version)}
+      {const { number, state, changes } = $derived(version)}
+      {const { mark, note } = $derived(describeVersion(version))}
       <li aria-label="Version {number}">
         <div class="head">
           <strong>Version {number}</strong>
           {#if mark}<StatusMark tone={mark.tone} label={mark.label} />{/if}
           <span class="quiet origin">{ago(version.at, now)}, from {nodeName(version.author)}</span>
           {#if version !== latest && latest !== undefined && ["current", "earlier"].includes(state.kind)}
-            {@const isKept = state.kind === "current"}
+            {const isKept = $derived(state.kind === "current")}
             <Confirm
               action={isKept ? "Keep" : "Roll back"}
               sentence={rollbackSentence(name, version, latest, hasData)}
               {reason}
               line={commandLineOf("agent.rollback", name, String(number))}
-              onconfirm={() => rollBack(name, number)}>{isKept ? "Keep…" : "Roll back…"}</Confirm
+              onconfirm={() => rollBack(name, number)}
             >
+              {isKept ? "Keep…" : "Roll back…"}
+            </Confirm>
             {#if hasData && state.kind === "earlier"}
               <Confirm
                 action="Roll back with data"
                 sentence={dataRollbackSentence(name, version)}
                 {reason}
                 line="{commandLineOf('agent.rollback', name, String(number))} --with-data"
-                onconfirm={() => rollBackWithData(name, number)}>Roll back with data…</Confirm
+                onconfirm={() => rollBackWithData(name, number)}
               >
+                Roll back with data…
+              </Confirm>
             {/if}
           {/if}
         </div>
@@ -79,11 +83,13 @@
         {#snippet fields()}
           <ul>
             {#each changes as { field, before, after } (field)}
-              {@const { path, from, to } = describeChange({
-                path: field,
-                from: before ?? "–",
-                to: after ?? "–",
-              })}
+              {const { path, from, to } = $derived(
+                describeChange({
+                  path: field,
+                  from: before ?? "–",
+                  to: after ?? "–",
+                }),
+              )}
               <li>
                 {path}: <span class="quiet">{from}</span> → {to}
               </li>

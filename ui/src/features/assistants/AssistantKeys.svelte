@@ -34,14 +34,18 @@
           sentence="The current key stops working at once. The new key opens the same tools."
           reason={operatorReason()}
           line={commandLineOf("assistant.replace_key", name)}
-          onconfirm={() => replace(name)}>Replace…</Confirm
+          onconfirm={() => replace(name)}
         >
+          Replace…
+        </Confirm>
         <Confirm
           action="Revoke the key of {name}"
           sentence="The assistant loses its tools, and its running calls are cancelled."
           line={commandLineOf("assistant.revoke_key", name)}
-          onconfirm={() => assistants.revokeKey(name)}>Revoke…</Confirm
+          onconfirm={() => assistants.revokeKey(name)}
         >
+          Revoke…
+        </Confirm>
         <p class="quiet">{describeScope(scope)}</p>
       </li>
     {/each}

@@ -83,7 +83,7 @@
     {:else if isEmptyScope(scope)}
       <p class="quiet" role="status">{EMPTY_TEXT}</p>
     {:else}
-      {@const text = configurationOf(choice, scope)}
+      {const text = $derived(configurationOf(choice, scope))}
       <div>
         <p class="place">
           <span class="quiet">{ASSISTANTS[choice].place}</span>

@@ -70,8 +70,10 @@
             reason={reason ?? (view.progress && "A backup or a check is running.")}
             aria-haspopup="dialog"
             aria-expanded={opened}
-            onclick={open}>Check…</Button
+            onclick={open}
           >
+            Check…
+          </Button>
         {/snippet}
         {#snippet body({ close })}
           <p>
@@ -89,8 +91,10 @@
         sentence="Covey makes no more backups. The existing ones stay, and you can still restore them."
         line={commandLineOf("backup.off")}
         {reason}
-        onconfirm={turnOffBackup}>Turn off…</Confirm
+        onconfirm={turnOffBackup}
       >
+        Turn off…
+      </Confirm>
     </Buttons>
   </footer>
 </Section>

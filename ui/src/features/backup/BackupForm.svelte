@@ -118,7 +118,7 @@
         These are backed up only if you tick them. Tick all that you can't replace, such as photos.
       </p>
       {#each before.mount_choices as mount (mount)}
-        {@const isChosen = mounts.some((other) => isSame(other, mount))}
+        {const isChosen = $derived(mounts.some((other) => isSame(other, mount)))}
         <CheckField
           label={mount.source}
           hint={isChosen

@@ -56,7 +56,7 @@
 </script>
 
 {#snippet row(agent: StoredAgent)}
-  {@const { name, snapshot } = agent}
+  {const { name, snapshot } = $derived(agent)}
   <li aria-label={name}>
     <div class="what">
       <strong>{name}</strong>
@@ -73,16 +73,18 @@
         <Button small onclick={() => (step = { kind: "files", agent, snapshot })}>Files…</Button>
       {/if}
       {#if cluster.agent(name) === undefined}
-        <Button small aria-label="Restore {name}…" onclick={() => (step = { kind: "plan", name })}
-          >Restore…</Button
-        >
+        <Button small aria-label="Restore {name}…" onclick={() => (step = { kind: "plan", name })}>
+          Restore…
+        </Button>
         {#if isOwn && snapshot !== null}
           <Danger
             action="Delete the backups of {name}"
             {name}
             effects={[`Deletes this cluster's backups of ${name}.`, "This can't be undone."]}
-            onconfirm={() => forget(name)}>Delete its backups…</Danger
+            onconfirm={() => forget(name)}
           >
+            Delete its backups…
+          </Danger>
         {/if}
       {/if}
     </Buttons>
@@ -125,9 +127,9 @@
               {#each result.value.slice(0, maxRows) as agent (agent)}{@render row(agent)}{/each}
             </ul>
             {#if result.value.length > maxRows}
-              <Button small onclick={() => (maxRows = Infinity)}
-                >Show all {count(result.value.length)}</Button
-              >
+              <Button small onclick={() => (maxRows = Infinity)}>
+                Show all {count(result.value.length)}
+              </Button>
             {/if}
           {/if}
         {/await}
@@ -138,8 +140,10 @@
       <Button
         look={isOwn ? "plain" : "primary"}
         reason={runs.length === 0 ? "There is no backup yet." : null}
-        onclick={() => (step = { kind: "plan" })}>Restore everything…</Button
+        onclick={() => (step = { kind: "plan" })}
       >
+        Restore everything…
+      </Button>
     {/snippet}
   </Modal>
 {/if}

@@ -106,12 +106,14 @@
           sentence="Stops {name}, puts back {describe(
             path,
           )} as of {when}, and starts it again if it ran. The current files stay in its snapshots."
-          onconfirm={() => putBack(path)}>Restore…</Confirm
+          onconfirm={() => putBack(path)}
         >
+          Restore…
+        </Confirm>
       {/if}
-      <Button small aria-label="Download {path}" onclick={() => (downloadPath = path)}
-        >Download…</Button
-      >
+      <Button small aria-label="Download {path}" onclick={() => (downloadPath = path)}>
+        Download…
+      </Button>
     {/snippet}
   </FileTable>
   {#snippet footer()}
@@ -122,14 +124,16 @@
       <Confirm
         action="Restore all data"
         sentence="Stops {name}, replaces its data with the backup of {when}, and starts it again if it ran. The current files stay in its snapshots. Folders without snapshots aren't changed."
-        onconfirm={() => putBack("")}>Restore all…</Confirm
+        onconfirm={() => putBack("")}
       >
+        Restore all…
+      </Confirm>
     {/if}
   {/snippet}
 </Modal>
 
 {#if downloadPath !== undefined}
-  {@const path = downloadPath}
+  {const path = $derived(downloadPath)}
   <FolderDialog
     title="Download"
     sentence="Saves {describe(

@@ -87,10 +87,10 @@
     {#if isOwn}<ComputerChoice label="Restore on" role="admin" bind:value={node} />{/if}
     {#if plan}
       <p>
-        <strong
-          >Covey restores {pluralize(created.length, "agent")} ({bytes(plan.size)}) from the backup
-          of {formatDateMinute(plan.run.time)}.</strong
-        >
+        <strong>
+          Covey restores {pluralize(created.length, "agent")} ({bytes(plan.size)}) from the backup
+          of {formatDateMinute(plan.run.time)}.
+        </strong>
         <br />Nothing is overwritten, and nothing starts until you confirm.
       </p>
       <ul aria-label="Agents">
@@ -122,8 +122,9 @@
     {#if folder.trim() === plannedFolder}
       <Button look="primary" {reason} onclick={restore}>Restore</Button>
     {:else}
-      <Button look="primary" onclick={() => (plannedFolder = folder.trim())}>Update the plan</Button
-      >
+      <Button look="primary" onclick={() => (plannedFolder = folder.trim())}>
+        Update the plan
+      </Button>
     {/if}
   {/snippet}
 </Modal>

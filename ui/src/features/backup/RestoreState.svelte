@@ -31,7 +31,7 @@
 {/snippet}
 
 {#if transfer?.is_finished === false}
-  {@const { agent, done_bytes, total_bytes } = transfer}
+  {const { agent, done_bytes, total_bytes } = $derived(transfer)}
   <Verdict
     tone="active"
     label="In progress"
@@ -62,9 +62,9 @@
   {#if backup.isEnding}
     <p class="quiet" role="status">This can take a moment…</p>
   {:else if pending}
-    {@const rest = pending.is_whole_cluster
-      ? ", and turns on schedules, settings and the nightly backup"
-      : ""}
+    {const rest = $derived(
+      pending.is_whole_cluster ? ", and turns on schedules, settings and the nightly backup" : "",
+    )}
     <Verdict
       tone="warn"
       label="Waiting for you"
@@ -87,8 +87,10 @@
           sentence="Starts the agents that ran before{rest}. If they still run on your old computers, stop them there first."
           line={commandLineOf("backup.confirm")}
           {reason}
-          onconfirm={() => backup.confirm()}>Confirm and start…</Confirm
+          onconfirm={() => backup.confirm()}
         >
+          Confirm and start…
+        </Confirm>
         {#if pending.missing.length > 0 || !pending.is_whole_cluster}
           <Button small {reason} onclick={onretry}>Restore more…</Button>
         {/if}
@@ -97,8 +99,10 @@
           sentence="Removes the restored agents and secrets from this cluster. The backup stays as it is."
           line={commandLineOf("backup.discard")}
           {reason}
-          onconfirm={() => backup.discard()}>Discard…</Confirm
+          onconfirm={() => backup.discard()}
         >
+          Discard…
+        </Confirm>
       </Buttons>
     </Verdict>
   {/if}

@@ -34,9 +34,9 @@
   </div>
   {#snippet footer()}
     <span class="copy"><Copy {text} what="the sheet" label="Copy" /></span>
-    <Button onclick={() => saveFile("covey-recovery-sheet.txt", text, "text/plain")}
-      >Save as a file</Button
-    >
+    <Button onclick={() => saveFile("covey-recovery-sheet.txt", text, "text/plain")}>
+      Save as a file
+    </Button>
     <Button look="primary" onclick={() => print()}>Print</Button>
     <Button onclick={onclose}>Done</Button>
   {/snippet}

@@ -43,8 +43,10 @@
       <th
         scope="col"
         class={["number", { roomy: auctioned }]}
-        title="Recent time per task (peak EWMA)">Latency</th
+        title="Recent time per task (peak EWMA)"
       >
+        Latency
+      </th>
       {#if auctioned}
         <th scope="col" class="number" title="Credits for the next task">Price</th>
       {/if}
@@ -64,9 +66,9 @@
           </span>
         </td>
         <td class="number">{count(agent.in_flight)}{agent.overloaded ? " (full)" : ""}</td>
-        <td class={["number", { roomy: auctioned }]}
-          >{agent.latency_us === undefined ? "–" : formatMicros(agent.latency_us)}</td
-        >
+        <td class={["number", { roomy: auctioned }]}>
+          {agent.latency_us === undefined ? "–" : formatMicros(agent.latency_us)}
+        </td>
         {#if auctioned}<td class="number">{credits(agent.ask_thousandths)}</td>{/if}
         <td class="number roomy">{count(agent.done)}</td>
         <td class="number roomy">{count(agent.failed)}</td>

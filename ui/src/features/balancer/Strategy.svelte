@@ -94,9 +94,9 @@
         }}
       >
         {#each balance.strategies as option (option.strategy)}
-          <option value={option.strategy}
-            >{option.label}{option.strategy === current ? " (current)" : ""}</option
-          >
+          <option value={option.strategy}>
+            {option.label}{option.strategy === current ? " (current)" : ""}
+          </option>
         {/each}
       </select>
     {/snippet}
@@ -111,8 +111,10 @@
       : ` --queue ${shownQueue}`}"
     onconfirm={() => {
       onchoose(shownQueue, candidate, label(candidate));
-    }}>Switch</Confirm
+    }}
   >
+    Switch
+  </Confirm>
 </div>
 <p class="quiet">{candidateDetails?.description}</p>
 {#if fault !== null}
@@ -135,7 +137,7 @@
         <tr>
           <th scope="row">{share.agent}</th>
           {#each forecasts as forecast, index (index)}
-            {@const taskCount = forecast.shares[row]?.tasks ?? 0}
+            {const taskCount = $derived(forecast.shares[row]?.tasks ?? 0)}
             <td>
               <span class="bar">
                 <Bar share={(100 * taskCount) / maxTasks} tone={index === 0 ? "active" : "quiet"} />

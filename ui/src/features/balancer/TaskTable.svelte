@@ -50,8 +50,10 @@
               small
               {reason}
               aria-label="Cancel task {task.task}"
-              onclick={() => oncancel(task.task)}>Cancel</Button
+              onclick={() => oncancel(task.task)}
             >
+              Cancel
+            </Button>
           {/if}
         </td>
       </tr>

@@ -37,7 +37,7 @@
       <Note tone="warn">{locks.fault}</Note>
     {:else}
       {#each locks.value ?? [] as { lock, leases, queue } (`${lock.kind} ${lock.name}`)}
-        {@const holders = leases.map(({ holder }) => holder)}
+        {const holders = $derived(leases.map(({ holder }) => holder))}
         {#if holders.some(isOwn)}
           <Note tone="ok">
             {lock.kind === "election" ? "Leads" : "Holds"} the {lock.kind}

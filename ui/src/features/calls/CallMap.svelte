@@ -61,7 +61,7 @@
   <Summary {graph} />
 
   {#if focus}
-    {@const [first = ""] = focus}
+    {const [first = ""] = $derived(focus)}
     <div class="focus">
       <span role="status">
         Calls from and to {focus.length > 1

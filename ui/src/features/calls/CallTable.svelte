@@ -48,7 +48,7 @@
   </thead>
   <tbody>
     {#each rows as edge (keyOf(edge))}
-      {@const { from, to, stats, last_error } = edge}
+      {const { from, to, stats, last_error } = $derived(edge)}
       <tr>
         <th scope="row" class="wrap">
           {#if ends !== "to"}

@@ -65,7 +65,7 @@
 <div class="drawing" bind:clientWidth={width} style:height="{layout.height}px">
   <svg aria-hidden="true">
     {#each arrows as { id, line, head, totals, trouble, faint } (id)}
-      {@const thickness = Math.min(5, 1.25 + Math.log10(1 + totals.calls_per_s))}
+      {const thickness = $derived(Math.min(5, 1.25 + Math.log10(1 + totals.calls_per_s)))}
       <g class={[trouble, { faint, idle: totals.calls_per_s === 0 && totals.pending === 0 }]}>
         <path class="line" d={line} stroke-width={thickness} />
         {#if totals.calls_per_s > 0 && !faint && isMotionEnabled()}
@@ -83,14 +83,16 @@
         aria-hidden="true"
         style:left="{label.x + label.width / 2}px"
         style:top="{label.y}px"
-        style:max-width="{label.width}px">{formatRate(totals)}</span
+        style:max-width="{label.width}px"
       >
+        {formatRate(totals)}
+      </span>
     {/if}
   {/each}
 
   <ul aria-label="Map of calls">
     {#each layout.cards as [id, box] (id)}
-      {@const card = cards.get(id)}
+      {const card = $derived(cards.get(id))}
       <li
         style:left="{box.x}px"
         style:top="{box.y}px"

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { layersOf, layOut, type Link, linkId, overlaps } from "./layout";
@@ -34,8 +34,8 @@ test("independent calls do not cross", () => {
   expect(cards.get("a")!.y).toBe(cards.get("z")!.y);
 });
 
-test("each link has an arrow, and cards and labels fit without overlap", () => {
-  fc.assert(
+test("each link has an arrow, and cards and labels fit without overlap", async () => {
+  await fc.assert(
     fc.property(anyLinks, anyWidth, (links, width) => {
       const { cards, arrows, height } = layOut(links, width);
       const boxes = [
@@ -52,8 +52,8 @@ test("each link has an arrow, and cards and labels fit without overlap", () => {
   );
 });
 
-test("order of the links does not change the layout", () => {
-  fc.assert(
+test("order of the links does not change the layout", async () => {
+  await fc.assert(
     fc.property(anyLinks, anyWidth, (links, width) => {
       expect(layOut(links.toReversed(), width)).toEqual(layOut(links, width));
     }),

@@ -19,8 +19,10 @@
       aria-label="Add to {name}"
       aria-haspopup="dialog"
       aria-expanded={opened}
-      onclick={open}>Add…</Button
+      onclick={open}
     >
+      Add…
+    </Button>
   {/snippet}
   {#snippet body({ close })}
     <form

@@ -33,7 +33,7 @@
 />
 
 {#snippet actions(row: number)}
-  {@const barrier = barriers[row]}
+  {const barrier = $derived(barriers[row])}
   {#if barrier && barrier.arrived.length > 0}
     <Confirm
       action="Break {barrier.name}"
@@ -44,7 +44,9 @@
         'parties wait',
       )} for {barrier.parties -
         barrier.arrived.length} more. Waiting calls fail; the barrier can be used again."
-      onconfirm={() => onbreak(barrier)}>Break…</Confirm
+      onconfirm={() => onbreak(barrier)}
     >
+      Break…
+    </Confirm>
   {/if}
 {/snippet}

@@ -33,7 +33,7 @@
 />
 
 {#snippet actions(row: number)}
-  {@const counter = counters[row]}
+  {const counter = $derived(counters[row])}
   {#if counter}
     <AddTo name={counter.name} onadd={(by) => onadd(counter, by)} />
     {#if counter.scope === "cluster"}
@@ -41,8 +41,10 @@
         action="Remove {counter.name}"
         line={commandLineOf("counter.remove", counter.name)}
         sentence="Deletes its value, {counter.value}, on every computer. The next change starts at 0."
-        onconfirm={() => onremove(counter)}>Remove…</Confirm
+        onconfirm={() => onremove(counter)}
       >
+        Remove…
+      </Confirm>
     {:else}
       <Button small reason="Merged counters cannot be removed.">Remove…</Button>
     {/if}

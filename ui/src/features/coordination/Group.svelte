@@ -28,8 +28,9 @@
   <tbody>
     {#each group.members as member (member.node)}
       <tr data-status={member.role}>
-        <th scope="row"><a class="clip" href={nodeHref(member.node)}>{nodeName(member.node)}</a></th
-        >
+        <th scope="row">
+          <a class="clip" href={nodeHref(member.node)}>{nodeName(member.node)}</a>
+        </th>
         <td><StatusMark {...RAFT_ROLES[member.role]} /></td>
         <td>{member.reachable ? "Yes" : "No"}</td>
         <td class="number">{member.lag === null ? "–" : count(member.lag)}</td>

@@ -45,14 +45,15 @@
 />
 
 {#snippet actions(row: number)}
-  {@const lease = leases[row]}
+  {const lease = $derived(leases[row])}
   {#if lease}
     <Confirm
       action={texts.action}
       sentence={revokeSentence(lease.view, lease.hold, nodeName)}
       onconfirm={() =>
         onrevoke(lease.view.lock, lease.hold.token, formatHolder(lease.hold.holder, nodeName))}
-      >{texts.action}…</Confirm
     >
+      {texts.action}…
+    </Confirm>
   {/if}
 {/snippet}

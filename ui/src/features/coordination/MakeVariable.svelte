@@ -86,8 +86,9 @@
       <Field label="Conflicting writes">
         {#snippet children({ id })}
           <select {id} bind:value={strategy}>
-            {#each MERGE_STRATEGIES as value (value)}<option {value}>{STRATEGIES[value]}</option
-              >{/each}
+            {#each MERGE_STRATEGIES as value (value)}<option {value}>
+                {STRATEGIES[value]}
+              </option>{/each}
           </select>
         {/snippet}
       </Field>
@@ -129,8 +130,10 @@
         ? "Enter a name."
         : rule === null
           ? "Enter the allowed values."
-          : null}>Create variable</Button
+          : null}
     >
+      Create variable
+    </Button>
   {/snippet}
 </Modal>
 

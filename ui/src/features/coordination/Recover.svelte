@@ -33,16 +33,16 @@
 </script>
 
 {#if recovery}
-  {@const effects = recoveryEffects(recovery, nodeName)}
+  {const effects = $derived(recoveryEffects(recovery, nodeName))}
   <section aria-label="Forced recovery">
     <p><strong>If the lost computers cannot return,</strong> recover without them:</p>
     <ul>
       {#each effects as effect (effect)}<li>{effect}</li>{/each}
     </ul>
     {#if permitted}
-      <Danger action="Force recovery" name={cluster} {effects} onconfirm={onrecover}
-        >Force recovery…</Danger
-      >
+      <Danger action="Force recovery" name={cluster} {effects} onconfirm={onrecover}>
+        Force recovery…
+      </Danger>
     {:else}
       <p class="quiet">An admin can do this on the most up-to-date reachable member.</p>
     {/if}

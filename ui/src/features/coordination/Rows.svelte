@@ -37,9 +37,9 @@
             {#if columnIndex === 0}
               <th scope="row" title={row[columnIndex]}>{row[columnIndex]}</th>
             {:else}
-              <td class={{ number: column.number, wide: column.wide }} title={row[columnIndex]}
-                >{row[columnIndex]}</td
-              >
+              <td class={{ number: column.number, wide: column.wide }} title={row[columnIndex]}>
+                {row[columnIndex]}
+              </td>
             {/if}
           {/each}
           {#if actions}<td class="actions">{@render actions(rowIndex)}</td>{/if}

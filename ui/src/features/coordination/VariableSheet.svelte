@@ -117,7 +117,7 @@
         {/snippet}
       </Field>
       {#if concurrentWrite}
-        {@const newerView = concurrentWrite}
+        {const newerView = $derived(concurrentWrite)}
         <div class="theirs" role="alert">
           <p>
             <strong>Not saved:</strong>
@@ -129,8 +129,10 @@
             <Button
               onclick={() => {
                 write(newerView.version);
-              }}>Overwrite</Button
+              }}
             >
+              Overwrite
+            </Button>
           </div>
         </div>
       {/if}
@@ -143,20 +145,22 @@
   {/if}
   {#snippet footer()}
     {#if permitted && view}
-      {@const currentView = view}
+      {const currentView = $derived(view)}
       <Confirm
         action="Remove {row.name}"
         sentence="Deletes the value and its history {row.scope === 'local'
           ? 'on this computer'
           : 'on every computer'}. Fails if the version is no longer {count(currentView.version)}."
-        onconfirm={() => submit(actions.remove(row, currentView.version), onclose)}>Remove…</Confirm
+        onconfirm={() => submit(actions.remove(row, currentView.version), onclose)}
       >
+        Remove…
+      </Confirm>
     {/if}
     <Button onclick={onclose}>Close</Button>
     {#if permitted && view && !concurrentWrite}
-      <Button type="submit" form="write" look="primary" reason={dirty ? null : "No changes."}
-        >Save</Button
-      >
+      <Button type="submit" form="write" look="primary" reason={dirty ? null : "No changes."}>
+        Save
+      </Button>
     {/if}
   {/snippet}
 </Modal>

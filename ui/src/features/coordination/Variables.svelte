@@ -33,14 +33,16 @@
 />
 
 {#snippet open(row: number)}
-  {@const variable = variables[row]}
+  {const variable = $derived(variables[row])}
   {#if variable}
     <Button
       small
       aria-label="Open {variable.name}"
       aria-haspopup="dialog"
-      onclick={() => (openVariable = variable)}>Open…</Button
+      onclick={() => (openVariable = variable)}
     >
+      Open…
+    </Button>
   {/if}
 {/snippet}
 

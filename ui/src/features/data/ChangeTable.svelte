@@ -42,7 +42,7 @@
 </script>
 
 {#if response?.ok && response.value.total > 0}
-  {@const shownChanges = response.value.changes.slice(0, most)}
+  {const shownChanges = $derived(response.value.changes.slice(0, most))}
   <Table dense label="Differences">
     <thead>
       <tr>

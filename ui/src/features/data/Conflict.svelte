@@ -75,16 +75,19 @@
       {reason}
       line={commandLineOf("data.restore", name, shortSnapshot(id))}
       onconfirm={() => restore(name, id, when)}
-      >{isUnreplicated ? "Go back to this one…" : "Use this one…"}</Confirm
     >
+      {isUnreplicated ? "Go back to this one…" : "Use this one…"}
+    </Confirm>
     <Confirm
       action="Discard for good"
       sentence="Deletes the changes made on {computer} {span}. This cannot be undone."
       keep="Keep"
       {reason}
       line={commandLineOf("data.discard", name, shortSnapshot(id))}
-      onconfirm={() => discard(name, id)}>Discard…</Confirm
+      onconfirm={() => discard(name, id)}
     >
+      Discard…
+    </Confirm>
   </div>
 </Section>
 

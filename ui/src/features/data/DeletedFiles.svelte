@@ -66,7 +66,7 @@
   <TextField label="Name contains" bind:value={query} />
   <ul>
     {#each matches.slice(0, MAX_ROWS) as { path, snapshot } (path)}
-      {@const when = formatTime(snapshot.taken, now)}
+      {const when = $derived(formatTime(snapshot.taken, now))}
       <li>
         <p>
           <Breakable text={pathLabel(name, path)} />

@@ -49,14 +49,14 @@
 
 <nav aria-label="Folder">
   {#each [name, ...folders] as folder, depth (depth)}
-    {@const parents = folders.slice(0, depth)}
+    {const parents = $derived(folders.slice(0, depth))}
     <Button small look="ghost" onclick={() => open(parents)}>
       {depth === 0 ? folder : fileLabel(name, parents.join("/"))}/
     </Button>
   {/each}
 </nav>
 {#if listing?.ok && listing.value.total > 0}
-  {@const { entries, total } = listing.value}
+  {const { entries, total } = $derived(listing.value)}
   <Table dense label="Files">
     <thead>
       <tr>
@@ -68,8 +68,8 @@
     </thead>
     <tbody>
       {#each entries as { name: file, kind, size, modified } (file)}
-        {@const path = [...folders, file].join("/")}
-        {@const label = fileLabel(name, path)}
+        {const path = $derived([...folders, file].join("/"))}
+        {const label = $derived(fileLabel(name, path))}
         <tr>
           <th scope="row" title={label}>
             {#if kind === "folder"}

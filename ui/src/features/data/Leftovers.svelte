@@ -49,7 +49,7 @@
       </p>
     {/if}
     {#each leftovers as leftover (leftover.id)}
-      {@const { id, names, files, size, folder } = leftover}
+      {const { id, names, files, size, folder } = $derived(leftover)}
       <div class="leftover">
         <p title={folder}>
           {names.join(", ")}{files > names.length ? ` and ${files - names.length} more` : ""}
@@ -60,15 +60,17 @@
           action="Delete for good"
           sentence="Deletes the only copy of these files. This cannot be undone."
           line={commandLineOf("leftover.remove", id)}
-          onconfirm={() => void remove(id)}>Delete…</Confirm
+          onconfirm={() => void remove(id)}
         >
+          Delete…
+        </Confirm>
       </div>
     {/each}
   </Section>
 {/if}
 
 {#if downloadId !== undefined}
-  {@const id = downloadId}
+  {const id = $derived(downloadId)}
   <FolderDialog
     title="Download"
     sentence="Saves the files in a new or empty folder."

@@ -31,5 +31,7 @@
   )} as of {when}, and starts it again if it ran. A database comes back with its journal. All other files stay as they are."
   {reason}
   line="{commandLineOf('data.restore', name, shortSnapshot(id))} --path {shellQuote(path)}"
-  {onconfirm}>Restore…</Confirm
+  {onconfirm}
 >
+  Restore…
+</Confirm>

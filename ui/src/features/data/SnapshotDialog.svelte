@@ -102,7 +102,7 @@
   </div>
   {#snippet footer()}
     {#if snapshot.standing === "removed" || snapshot.standing === "failed_update"}
-      {@const source = snapshot.standing === "removed" ? "removed agent" : "failed update"}
+      {const source = $derived(snapshot.standing === "removed" ? "removed agent" : "failed update")}
       <Confirm
         action="Discard for good"
         sentence="Deletes the data of the {source} on all computers. This cannot be undone."
@@ -110,8 +110,10 @@
         onconfirm={() => {
           void discard(name, id);
           onclose();
-        }}>Discard…</Confirm
+        }}
       >
+        Discard…
+      </Confirm>
     {/if}
     <Button small onclick={() => ondownload("")}>Download all…</Button>
     <Confirm
@@ -119,8 +121,10 @@
       sentence="Stops {name}, replaces all its files with the snapshot of {when}, and starts it again if it ran. {historyNote}"
       {reason}
       {line}
-      onconfirm={() => restoreAndClose()}>Restore all…</Confirm
+      onconfirm={() => restoreAndClose()}
     >
+      Restore all…
+    </Confirm>
   {/snippet}
 </Modal>
 

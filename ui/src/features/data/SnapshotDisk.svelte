@@ -39,8 +39,8 @@
 
 <header><ComputerChoice bind:value={node} /></header>
 {#if snapshotDisk.view?.ok}
-  {@const disk = snapshotDisk.view.value}
-  {@const isUsable = !disk.is_default && !disk.missing.includes(disk.folder)}
+  {const disk = $derived(snapshotDisk.view.value)}
+  {const isUsable = $derived(!disk.is_default && !disk.missing.includes(disk.folder))}
   <p>
     {computer} keeps its snapshots in <code>{disk.folder}</code>.
     {#if disk.free_bytes !== null}That disk has {bytes(disk.free_bytes)} free.{/if}
@@ -52,7 +52,7 @@
     </Note>
   {/each}
   {#if disk.moving}
-    {@const { folder, percent, failure } = disk.moving}
+    {const { folder, percent, failure } = $derived(disk.moving)}
     <Note tone={failure === null ? "moving" : "warn"}>
       Moving the snapshots to <code>{folder}</code>.
       {#if failure !== null}The last attempt failed, and Covey tries again: {failure}{/if}
@@ -81,15 +81,19 @@
           "Agents continue from their files here, or from the copies on your other computers.",
           "Anything that was only on that disk is lost.",
         ]}
-        onconfirm={() => change(isUsable ? disk.folder : undefined, true)}>The disk is lost…</Danger
+        onconfirm={() => change(isUsable ? disk.folder : undefined, true)}
       >
+        The disk is lost…
+      </Danger>
     {:else if isUsable || disk.moving}
       <Confirm
         action="Use Covey's folder"
         sentence="The snapshots go back to Covey's own folder. Your agents keep running."
         reason={operatorReason()}
-        onconfirm={() => change(undefined, false)}>Back to the default…</Confirm
+        onconfirm={() => change(undefined, false)}
       >
+        Back to the default…
+      </Confirm>
     {/if}
   </div>
 

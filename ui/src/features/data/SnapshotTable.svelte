@@ -31,9 +31,9 @@
   </thead>
   <tbody>
     {#each snapshots as snapshot (snapshot.id)}
-      {@const { id, taken, standing, cause, files, size } = snapshot}
-      {@const nodes = snapshot.nodes.map(nodeName).join(", ")}
-      {@const label = SNAPSHOT_STATUSES[standing]}
+      {const { id, taken, standing, cause, files, size } = $derived(snapshot)}
+      {const nodes = $derived(snapshot.nodes.map(nodeName).join(", "))}
+      {const label = $derived(SNAPSHOT_STATUSES[standing])}
       <tr data-snapshot={id} data-status={standing}>
         <th scope="row" title={formatDateTime(taken)}>{formatTime(taken, now)}</th>
         <td class="roomy" title={cause}>
@@ -48,8 +48,10 @@
             small
             {reason}
             aria-label="Open the snapshot of {formatTime(taken, now)}"
-            onclick={() => onopen(snapshot)}>Open…</Button
+            onclick={() => onopen(snapshot)}
           >
+            Open…
+          </Button>
         </td>
       </tr>
     {/each}

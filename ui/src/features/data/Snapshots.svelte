@@ -75,9 +75,9 @@
   <Section title="Snapshots" card>
     {#snippet tools()}
       {#if history?.has_agent}
-        <Button small {reason} onclick={() => (dialog = { kind: "put" })}
-          >Replace from a folder…</Button
-        >
+        <Button small {reason} onclick={() => (dialog = { kind: "put" })}>
+          Replace from a folder…
+        </Button>
       {/if}
       <Help about="snapshots">
         <p>A snapshot is a copy of the agent's files at one moment.</p>
@@ -93,8 +93,10 @@
         {#if newest !== undefined}<Button
             small
             {reason}
-            onclick={() => (dialog = { kind: "deleted" })}>Find a deleted file…</Button
-          >{/if}
+            onclick={() => (dialog = { kind: "deleted" })}
+          >
+            Find a deleted file…
+          </Button>{/if}
         To undo a change to a file, open a snapshot from before that happened.
       </p>
       <SnapshotTable {snapshots} {now} {nodeName} {reason} onopen={open} />
@@ -112,7 +114,7 @@
 {/if}
 
 {#if dialog?.kind === "snapshot"}
-  {@const { snapshot } = dialog}
+  {const { snapshot } = $derived(dialog)}
   <SnapshotDialog
     {name}
     {snapshot}
@@ -125,8 +127,8 @@
     {onclose}
   />
 {:else if dialog?.kind === "download"}
-  {@const { snapshot, path } = dialog}
-  {@const shortId = shortSnapshot(snapshot.id)}
+  {const { snapshot, path } = $derived(dialog)}
+  {const shortId = $derived(shortSnapshot(snapshot.id))}
   <FolderDialog
     title="Download"
     sentence="Saves {path === '' ? 'all files' : pathLabel(name, path)} as of {snapshotTime(

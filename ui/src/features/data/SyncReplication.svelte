@@ -49,8 +49,10 @@
       {sentence}
       reason={reason ?? refusal}
       line="covey agent set {spec.name} data.synchronous={turnsOn}"
-      onconfirm={toggle}>Turn {target}…</Confirm
+      onconfirm={toggle}
     >
+      Turn {target}…
+    </Confirm>
   {/snippet}
   <div>
     {#if replication}

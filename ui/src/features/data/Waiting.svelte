@@ -45,8 +45,10 @@
       keep="Keep waiting"
       {reason}
       line={commandLineOf("data.accept_loss", name)}
-      onconfirm={() => acceptLoss(name)}>{label}</Confirm
+      onconfirm={() => acceptLoss(name)}
     >
+      {label}
+    </Confirm>
   {/if}
 </Section>
 

@@ -12,7 +12,7 @@
 </script>
 
 {#if action.kind === "switch"}
-  {@const isBusy = tour.switching.includes(action.computer)}
+  {const isBusy = $derived(tour.switching.includes(action.computer))}
   <Button
     small
     {look}

@@ -50,8 +50,10 @@
         sentence="Devices that were paired with this certificate can no longer open the panel, and your services can no longer use it for HTTPS. This cannot be undone."
         reason={adminReason()}
         line={commandLineOf("https.remove")}
-        onconfirm={() => https.removeAuthority()}>Remove…</Confirm
+        onconfirm={() => https.removeAuthority()}
       >
+        Remove…
+      </Confirm>
     </div>
   {/if}
 </div>
@@ -59,7 +61,7 @@
 {#if dialog === "create"}
   <CreateAuthority present={authority} onclose={close} />
 {:else if dialog === "install" && authority !== null}
-  {@const { pem, link } = authority}
+  {const { pem, link } = $derived(authority)}
   <Modal title="Install the certificate" onclose={close}>
     <div class="stack">
       <QrImage link={authority.link} what="the page with the certificate" />

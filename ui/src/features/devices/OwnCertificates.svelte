@@ -40,8 +40,10 @@
           action="Remove the certificate for {hosts.join(', ')}"
           sentence="Covey stops using this certificate, so browsers may show a warning for these names."
           reason={operatorReason()}
-          onconfirm={() => https.removeCertificate(secret)}>Remove…</Confirm
+          onconfirm={() => https.removeCertificate(secret)}
         >
+          Remove…
+        </Confirm>
       </li>
     {/each}
   </ul>

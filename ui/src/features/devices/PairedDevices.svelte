@@ -44,8 +44,10 @@
           sentence="The device immediately loses access to the panel, on every computer that is reachable."
           {reason}
           line={commandLineOf("device.revoke", name)}
-          onconfirm={() => https.revokeDevice(name)}>Revoke…</Confirm
+          onconfirm={() => https.revokeDevice(name)}
         >
+          Revoke…
+        </Confirm>
         {#if fault !== null}<div><Note tone="warn">Pair it again: {fault}.</Note></div>{/if}
       </li>
     {/each}
@@ -53,8 +55,10 @@
 {/if}
 <Button
   reason={reason ?? (hasHttps ? null : "Add your domain or turn on HTTPS first.")}
-  onclick={() => (isPairing = true)}>Pair a device…</Button
+  onclick={() => (isPairing = true)}
 >
+  Pair a device…
+</Button>
 {#if isPairing}<PairDevice onclose={() => (isPairing = false)} />{/if}
 
 <style>

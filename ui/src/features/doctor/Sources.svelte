@@ -10,7 +10,7 @@
 
 <ul>
   {#each sources as source (`${source.kind} ${source.target}`)}
-    {@const { label, what } = SOURCES[source.kind]}
+    {const { label, what } = $derived(SOURCES[source.kind])}
     <li data-source={source.kind}>
       <div class="what">
         <h3>{label}</h3>

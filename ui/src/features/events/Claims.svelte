@@ -59,8 +59,10 @@
             keep="Keep it there"
             line={commandLineOf("agent.move", name, nodeName(loser))}
             reason={operatorReason()}
-            onconfirm={() => moveAgent(name, loser)}>Move to {nodeName(loser)}…</Confirm
+            onconfirm={() => moveAgent(name, loser)}
           >
+            Move to {nodeName(loser)}…
+          </Confirm>
         {/if}
       </div>
     {/if}

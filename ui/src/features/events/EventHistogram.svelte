@@ -37,7 +37,7 @@
   >
     {#each bars as bar, i (i)}
       {#if bar.count > 0}
-        {@const height = Math.max(2, (bar.count / peak) * HEIGHT)}
+        {const height = $derived(Math.max(2, (bar.count / peak) * HEIGHT))}
         <rect x={i + 0.1} y={HEIGHT - height} width="0.8" {height}>
           <title>{count(bar.count)} from {formatDateTime(bar.from)}</title>
         </rect>

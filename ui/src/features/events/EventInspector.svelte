@@ -50,9 +50,9 @@
     <Properties>
       <dt>Time</dt>
       <dd>
-        {formatDateTime(event.stamp.wall)}<br /><span class="quiet"
-          >{ago(event.stamp.wall, now)}</span
-        >
+        {formatDateTime(event.stamp.wall)}<br /><span class="quiet">
+          {ago(event.stamp.wall, now)}
+        </span>
       </dd>
       <dt>Computer</dt>
       <dd>

@@ -53,9 +53,9 @@
 <div class="events">
   <DataGrid card label="Events" {rows} {columns} id={({ key }) => key} {selected} onselect={choose}>
     {#snippet cell(fold, key)}
-      {@const [event] = fold.events}
+      {const [event] = $derived(fold.events)}
       {#if key === "tone"}
-        {@const { tone, label } = lineOf(fold)}
+        {const { tone, label } = $derived(lineOf(fold))}
         <StatusMark {tone} {label} bare />
       {:else if key === "time"}
         <time class="quiet" title={formatDateTime(event.stamp.wall)}>

@@ -34,9 +34,9 @@
 
 <ol>
   {#each folds as fold (fold.key)}
-    {@const { tone, label, parts } = lineOf(fold)}
-    {@const at = fold.events[0].stamp.wall}
-    {@const Icon = ICONS[tone]}
+    {const { tone, label, parts } = $derived(lineOf(fold))}
+    {const at = $derived(fold.events[0].stamp.wall)}
+    {const Icon = $derived(ICONS[tone])}
     <li>
       <span class={["mark", tone]} role="img" aria-label={label}><Icon aria-hidden="true" /></span>
       <p><Sentence {parts} {nodeName} /></p>

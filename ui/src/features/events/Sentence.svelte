@@ -33,11 +33,13 @@
 {/snippet}
 
 {#each parts as part, i (i)}
-  {@const text = partText(part, i, nodeName, personName)}
-  {@const href = hrefOf(part)}
+  {const text = $derived(partText(part, i, nodeName, personName))}
+  {const href = $derived(hrefOf(part))}
   {#if href === undefined}{@render words(text)}{:else if plain}<strong>{text}</strong>{:else}<a
-      {href}>{text}</a
-    >{/if}
+      {href}
+    >
+      {text}
+    </a>{/if}
 {/each}
 
 <style>

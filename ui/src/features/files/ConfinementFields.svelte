@@ -37,15 +37,17 @@
       <Button
         look="icon"
         aria-label="Remove allowed folder {index + 1}"
-        onclick={() => draft.folders.splice(index, 1)}><X /></Button
+        onclick={() => draft.folders.splice(index, 1)}
       >
+        <X />
+      </Button>
     </div>
   {/each}
   {#if fault}<p class="fault" role="alert">{fault}</p>{/if}
   <div>
-    <Button small onclick={() => draft.folders.push({ path: "", writes: false })}
-      >Allow a folder</Button
-    >
+    <Button small onclick={() => draft.folders.push({ path: "", writes: false })}>
+      Allow a folder
+    </Button>
   </div>
 {/if}
 

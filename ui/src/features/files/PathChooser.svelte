@@ -95,8 +95,10 @@
             look="icon"
             aria-label="Folder above"
             reason={listing?.parent ? null : "This is the top folder."}
-            onclick={() => open(listing?.parent ?? "~")}><ArrowUp /></Button
+            onclick={() => open(listing?.parent ?? "~")}
           >
+            <ArrowUp />
+          </Button>
           <Button look="icon" aria-label="Home folder" onclick={() => open("~")}><House /></Button>
         </div>
       {/snippet}

@@ -44,8 +44,10 @@
             look="icon"
             small
             aria-label="Remove {path}"
-            onclick={() => (paths = paths.filter((kept) => kept !== path))}><X /></Button
+            onclick={() => (paths = paths.filter((kept) => kept !== path))}
           >
+            <X />
+          </Button>
         </li>
       {/each}
     </ul>

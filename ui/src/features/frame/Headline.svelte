@@ -52,10 +52,10 @@
     <p class="quiet">
       <span class={{ unseen: hasNames }}>{summary.computers}</span>
       {#each hasNames ? cluster.nodes : [] as node (node.id)}
-        {@const { tone, label } = nodeStatus(node)}
-        <a class="computer" href={nodeHref(node.id)} title={label}
-          ><StatusMark {tone} label={node.name} /></a
-        >
+        {const { tone, label } = $derived(nodeStatus(node))}
+        <a class="computer" href={nodeHref(node.id)} title={label}>
+          <StatusMark {tone} label={node.name} />
+        </a>
       {/each}
       {summary.data}
     </p>

@@ -19,12 +19,14 @@
           onclick={() => {
             dismiss(notice.id);
             notice.undo?.();
-          }}>Undo</Button
+          }}
         >
+          Undo
+        </Button>
       {/if}
-      <Button look="icon" small aria-label="Dismiss" onclick={() => dismiss(notice.id)}
-        ><X /></Button
-      >
+      <Button look="icon" small aria-label="Dismiss" onclick={() => dismiss(notice.id)}>
+        <X />
+      </Button>
     </li>
   {/each}
 </ol>

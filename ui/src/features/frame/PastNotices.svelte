@@ -16,9 +16,9 @@
       <li>
         <time class="number quiet">{timeOfDay(at)}</time>
         <StatusMark {tone} label={NOTICE_LABELS[tone]} bare />
-        <span
-          >{plainText(text)}{#if code}&nbsp;<code>{code}</code>{/if}</span
-        >
+        <span>
+          {plainText(text)}{#if code}&nbsp;<code>{code}</code>{/if}
+        </span>
       </li>
     {:else}
       <li class="quiet">Results of your actions are listed here until you close the panel.</li>

@@ -63,10 +63,10 @@
   <div class="top"><Brand {name} /></div>
   <ul>
     {#each listed as entry (entry.page)}
-      {@const { page: to, label, icon: Icon } = entry}
-      {@const total = counts[to] ?? 0}
-      {@const noun = NOUNS[to]}
-      {@const warning = to === "home"}
+      {const { page: to, label, icon: Icon } = $derived(entry)}
+      {const total = $derived(counts[to] ?? 0)}
+      {const noun = $derived(NOUNS[to])}
+      {const warning = $derived(to === "home")}
       <li class={{ last: to === "settings", folded: !PHONE_PAGES.includes(to) }}>
         <a
           href={pageHref(to)}
@@ -77,9 +77,9 @@
           <Icon aria-hidden="true" />
           <span class="label">{label}</span>
           {#if total > 0}
-            <span class={["count number", { warning }]} aria-hidden="true"
-              >{noun && !warning ? pluralize(total, noun) : count(total)}</span
-            >
+            <span class={["count number", { warning }]} aria-hidden="true">
+              {noun && !warning ? pluralize(total, noun) : count(total)}
+            </span>
             {#if noun}<span class="unseen">{pluralize(total, noun)}</span>{/if}
           {/if}
         </a>
@@ -89,8 +89,10 @@
       <button
         type="button"
         class={{ current: !PHONE_PAGES.includes(page) }}
-        onclick={() => (isExpanded = true)}><Ellipsis aria-hidden="true" />More</button
+        onclick={() => (isExpanded = true)}
       >
+        <Ellipsis aria-hidden="true" />More
+      </button>
     </li>
   </ul>
 </nav>

@@ -58,15 +58,19 @@
   aria-haspopup="dialog"
   data-keys={keysFor("agent.start")}
   reason={operatorReason()}
-  onclick={() => openSheet("create")}><Plus aria-hidden="true" />Add</Button
+  onclick={() => openSheet("create")}
 >
+  <Plus aria-hidden="true" />Add
+</Button>
 <Button
   look="icon"
   aria-label="Help for this page"
   title="Help for this page"
   aria-haspopup="dialog"
-  onclick={() => perform("help")}><CircleQuestionMark aria-hidden="true" /></Button
+  onclick={() => perform("help")}
 >
+  <CircleQuestionMark aria-hidden="true" />
+</Button>
 
 <style>
   .phone {

@@ -34,12 +34,12 @@
         <th scope="col" class="number roomy" title="Recent calls that succeeded and failed">
           OK, failed
         </th>
-        <th scope="col" class="number use roomy" title="Calls in progress from this computer"
-          >Active</th
-        >
-        <th scope="col" class="number" title="Calls stopped by the breaker or the limit"
-          >Rejected</th
-        >
+        <th scope="col" class="number use roomy" title="Calls in progress from this computer">
+          Active
+        </th>
+        <th scope="col" class="number" title="Calls stopped by the breaker or the limit">
+          Rejected
+        </th>
         <th scope="col"><span class="unseen">Reset</span></th>
       </tr>
     </thead>
@@ -62,8 +62,10 @@
                 aria-label="Reset the breaker of {gate.name}"
                 onclick={() => {
                   onreset(gate.name);
-                }}>Reset</Button
+                }}
               >
+                Reset
+              </Button>
             {/if}
           </td>
         </tr>

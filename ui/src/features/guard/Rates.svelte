@@ -17,9 +17,9 @@
 
 {#if rates.length === 0}
   <p class="quiet">
-    No rate limits. Limit the calls of each caller, per computer or in the whole cluster: <code
-      >covey setting set rates.rules='agent.call:* 100/s cluster'</code
-    >
+    No rate limits. Limit the calls of each caller, per computer or in the whole cluster: <code>
+      covey setting set rates.rules='agent.call:* 100/s cluster'
+    </code>
   </p>
 {:else}
   <Table dense>
@@ -41,9 +41,9 @@
         <tr data-rate={rate.operation}>
           <th scope="row" title={rate.rule}>{rate.rule}</th>
           <td class="roomy wrap" title={formatScope(rate)}>{formatScope(rate)}</td>
-          <td class="wrap"
-            >{rate.actor ?? (rate.share === "each" ? "No recent caller" : "All callers")}</td
-          >
+          <td class="wrap">
+            {rate.actor ?? (rate.share === "each" ? "No recent caller" : "All callers")}
+          </td>
           <td class="number wrap" title={formatRemaining(rate)}>{formatRemaining(rate)}</td>
           <td class="number roomy">{describeRefill(rate)}</td>
           <td class="number roomy">{count(rate.admitted)}, {count(rate.rejected)}</td>
@@ -55,8 +55,10 @@
                 aria-label="Reset the rate limit of {rate.operation}"
                 onclick={() => {
                   onreset(rate.operation, rate.actor);
-                }}>Reset</Button
+                }}
               >
+                Reset
+              </Button>
             {/if}
           </td>
         </tr>

@@ -81,8 +81,10 @@
       aria-label="Move {agent.id}…"
       aria-haspopup="dialog"
       title="Drag to another computer, or click"
-      onclick={() => scene.askToMove(agent.id)}><GripVertical aria-hidden="true" /></button
+      onclick={() => scene.askToMove(agent.id)}
     >
+      <GripVertical aria-hidden="true" />
+    </button>
   {/if}
 </Chip>
 

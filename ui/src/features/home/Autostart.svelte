@@ -23,7 +23,7 @@
 </script>
 
 {#each pending.slice(0, MAX_SHOWN) as starter (starter.id)}
-  {@const { id, name, state } = starter}
+  {const { id, name, state } = $derived(starter)}
   {#if state !== undefined && canEnable(starter)}
     <Button small look="primary" onclick={() => checklist.enableAutostart({ node: id, state })}>
       {state === "off" ? `Start at boot on ${name}` : "Start at login"}

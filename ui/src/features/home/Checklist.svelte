@@ -80,15 +80,15 @@
 </script>
 
 {#if current}
-  {@const { key, text, action, isDone } = current}
+  {const { key, text, action, isDone } = $derived(current)}
   <Section title="Checklist" card>
     {#snippet tools()}
       <span class="quiet">{steps.filter((step) => step.isDone).length} of {steps.length} done</span>
     {/snippet}
     <ol>
       {#each steps as step (step.key)}
-        {@const state = stateOf(step)}
-        {@const Mark = MARKS[state]}
+        {const state = $derived(stateOf(step))}
+        {const Mark = $derived(MARKS[state])}
         <li>
           <button
             type="button"
@@ -110,9 +110,9 @@
         <Autostart {starters} />
       {:else if action && !isDone}
         <!-- Most computers find each other, so the button of that step is the exception. -->
-        <Button small look={key === "computer" ? "plain" : "primary"} onclick={() => go(action.to)}
-          >{action.label}</Button
-        >
+        <Button small look={key === "computer" ? "plain" : "primary"} onclick={() => go(action.to)}>
+          {action.label}
+        </Button>
       {/if}
       {#if open.length === 0}
         <Button small look="primary" onclick={() => checklist.close()}>Close the checklist</Button>

@@ -41,8 +41,10 @@
           rel="noopener"
           draggable="false"
           aria-label="Open {name}"
-          title="Open {webPage}"><ExternalLink aria-hidden="true" /></a
+          title="Open {webPage}"
         >
+          <ExternalLink aria-hidden="true" />
+        </a>
       {/if}
     </span>
     <span class="figure">{figure}</span>

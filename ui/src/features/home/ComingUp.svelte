@@ -29,7 +29,7 @@
 </script>
 
 {#if schedules?.length}
-  {@const limit = rowLimit(schedules.length, MAX_ENTRIES)}
+  {const limit = $derived(rowLimit(schedules.length, MAX_ENTRIES))}
   <ul>
     {#each isOpen ? schedules : schedules.slice(0, limit) as { name, cron, next, runs } (name)}
       <Entry

@@ -87,8 +87,10 @@
         <Button
           aria-label="Wake {node.name}"
           reason={operatorReason()}
-          onclick={() => wakeNode(node.id, node.name)}><Power aria-hidden="true" />Wake</Button
+          onclick={() => wakeNode(node.id, node.name)}
         >
+          <Power aria-hidden="true" />Wake
+        </Button>
       </div>
     {/if}
   {/if}

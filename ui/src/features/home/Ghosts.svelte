@@ -20,15 +20,16 @@
   <p class="quiet" aria-hidden="true">Moved away</p>
   <ul aria-label="Moved away">
     {#each moves.slice(0, limit) as move (move.name)}
-      {@const agent = cluster.agent(move.name)}
+      {const agent = $derived(cluster.agent(move.name))}
       <Chip
         name={move.name}
         figure={describeMove(move)}
         look="dashed"
         data-row="ghost {move.name}"
         title="Runs on {cluster.nodeName(move.to)} now"
-        >{#if agent}{@render scene.icon(agent, true)}{/if}</Chip
       >
+        {#if agent}{@render scene.icon(agent, true)}{/if}
+      </Chip>
     {/each}
     {#if moves.length > limit}
       <li class="quiet">and {pluralize(moves.length - limit, "more agent")}</li>

@@ -26,8 +26,10 @@
       aria-haspopup="dialog"
       aria-expanded={opened}
       title="{label}. {reasons.join(' ')}"
-      onclick={open}><Icon aria-hidden="true" /></button
+      onclick={open}
     >
+      <Icon aria-hidden="true" />
+    </button>
   {/snippet}
   {#snippet body()}
     <strong>{label}</strong>

@@ -90,8 +90,10 @@
         href={pageHref("jobs")}
         figure={pluralize(map.running[id] ?? 0, "job")}
         look="plain"
-        mark={{ tone: "active", label: "Running" }}><Play aria-hidden="true" /></Chip
+        mark={{ tone: "active", label: "Running" }}
       >
+        <Play aria-hidden="true" />
+      </Chip>
     {/each}
   </ul>
   <div class="foot">

@@ -35,8 +35,10 @@
         name={agent.id}
         figure={describe(agent)}
         look={isPointed(agent) ? "dashed-lit" : "dashed"}
-        data-row="standby {agent.id}"><ShieldCheck aria-hidden="true" /></Chip
+        data-row="standby {agent.id}"
       >
+        <ShieldCheck aria-hidden="true" />
+      </Chip>
     {/each}
   </ul>
 </details>

@@ -33,7 +33,7 @@
 <!-- The region exists before its text, so that screen readers announce the text. -->
 <div role="status" aria-label="Recent moves" class={events.length > 0 ? "story" : "unseen"}>
   {#each events.slice(0, limit) as event (eventKey(event))}
-    {@const returned = returnedName(event)}
+    {const returned = $derived(returnedName(event))}
     <p>
       <MoveRight aria-hidden="true" />
       <span class="text">{@render sentence(event)}</span>

@@ -8,11 +8,13 @@
 </script>
 
 {#each changes as { field, before, after }, index (index)}
-  {@const { path, from, to } = describeChange({
-    path: field,
-    from: before ?? "none",
-    to: after ?? "none",
-  })}
+  {const { path, from, to } = $derived(
+    describeChange({
+      path: field,
+      from: before ?? "none",
+      to: after ?? "none",
+    }),
+  )}
   <p>{path}: {from} → {to}</p>
 {/each}
 

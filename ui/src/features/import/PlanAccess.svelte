@@ -21,7 +21,7 @@
         <li>
           {draft.plan?.agents.length === 1 ? "" : `${agent}: `}{accessText(entry)}
           {#if entry.kind === "variable" && (entry.is_secret || draft.plain[entry.name])}
-            {@const name = entry.name}
+            {const name = $derived(entry.name)}
             <label>
               <input
                 type="checkbox"

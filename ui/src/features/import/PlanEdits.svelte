@@ -27,8 +27,10 @@
 </script>
 
 {#if edits}
-  {@const { paths, step, total } = edits}
-  {@const label = step.kind === "restart" ? "Restart with these files" : "Send edited files"}
+  {const { paths, step, total } = $derived(edits)}
+  {const label = $derived(
+    step.kind === "restart" ? "Restart with these files" : "Send edited files",
+  )}
   <Section title="Edited files of {name}" card>
     <ul>
       {#each paths as path (path)}<li><code>{path}</code></li>{/each}
@@ -43,8 +45,10 @@
         keep="Not now"
         reason={operatorReason()}
         line={commandLineOf("data.send", name)}
-        onconfirm={send}>{label}</Confirm
+        onconfirm={send}
       >
+        {label}
+      </Confirm>
     {/if}
   </Section>
 {/if}

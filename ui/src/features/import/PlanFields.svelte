@@ -51,9 +51,9 @@
     </Columns>
     {#if draft.suggestedPrefix !== undefined && draft.prefix === ""}
       <div>
-        <Button small onclick={() => (draft.prefix = draft.suggestedPrefix ?? "")}
-          >Use the prefix {draft.suggestedPrefix}</Button
-        >
+        <Button small onclick={() => (draft.prefix = draft.suggestedPrefix ?? "")}>
+          Use the prefix {draft.suggestedPrefix}
+        </Button>
       </div>
     {/if}
   </section>

@@ -16,7 +16,7 @@
 </script>
 
 {#each KINDS as { kind, title, open } (kind)}
-  {@const sentences = sentencesOf({ notes }, kind)}
+  {const sentences = $derived(sentencesOf({ notes }, kind))}
   {#if sentences.length > 0}
     <details {open} class={{ warn: kind === "to_do" }}>
       <summary>{title} <span class="quiet">({sentences.length})</span></summary>

@@ -24,8 +24,8 @@
 </script>
 
 {#each [...schedules, ...(draft.outcomes && draft.prune ? removals : [])] as step (step)}
-  {@const outcome = draft.outcomes?.find(
-    ({ name, subject }) => name === step.name && subject === step.subject,
+  {const outcome = $derived(
+    draft.outcomes?.find(({ name, subject }) => name === step.name && subject === step.subject),
   )}
   <div>
     <p class={{ bad: Boolean(outcome?.error) }}>

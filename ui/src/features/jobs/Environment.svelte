@@ -16,6 +16,12 @@
   let setsSecret = $state(false);
   const names = $derived([...new Set([...stored, ...options.secrets])]);
 
+  function choose(name: string, isChosen: boolean) {
+    options.secrets = names.filter((other) =>
+      other === name ? isChosen : options.secrets.includes(other),
+    );
+  }
+
   async function readSecrets() {
     const result = await tryCommand("secret.list", {});
     if (result.ok) stored = result.value.map(({ name }) => name);
@@ -32,21 +38,32 @@
         <Button
           look="icon"
           aria-label="Remove variable {index + 1}"
-          onclick={() => options.variables.splice(index, 1)}><X /></Button
+          onclick={() => options.variables.splice(index, 1)}
         >
+          <X />
+        </Button>
       </div>
     {/each}
     {#if names.length > 0}
       <div class="row" role="group" aria-label="Secrets that the command gets as variables">
         {#each names as name (name)}
-          <label><input type="checkbox" value={name} bind:group={options.secrets} /> {name}</label>
+          <label>
+            <input
+              type="checkbox"
+              value={name}
+              bind:checked={
+                () => options.secrets.includes(name), (isChecked) => choose(name, isChecked)
+              }
+            />
+            {name}
+          </label>
         {/each}
       </div>
     {/if}
     <div class="row">
-      <Button small onclick={() => options.variables.push({ name: "", value: "" })}
-        >Add a variable</Button
-      >
+      <Button small onclick={() => options.variables.push({ name: "", value: "" })}>
+        Add a variable
+      </Button>
       <Button small onclick={() => (setsSecret = true)}>New secret…</Button>
     </div>
   </div>

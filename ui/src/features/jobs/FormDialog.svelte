@@ -45,9 +45,9 @@
   {#snippet footer()}
     {#if fault !== null}<p role="alert">{fault.replaceAll("`", "")}</p>{/if}
     <Button onclick={onclose}>Cancel</Button>
-    <Button look="primary" type="submit" form={id} reason={operatorReason() ?? reason}
-      >{isSending ? (progress ?? action) : action}</Button
-    >
+    <Button look="primary" type="submit" form={id} reason={operatorReason() ?? reason}>
+      {isSending ? (progress ?? action) : action}
+    </Button>
   {/snippet}
 </Modal>
 

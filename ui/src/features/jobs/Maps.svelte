@@ -64,8 +64,8 @@
   {/if}
   <ul>
     {#each shown as map (map.id)}
-      {@const isOpen = map.id === maps.selected}
-      {@const isForeignMap = map.kind === "map" && map.results === undefined}
+      {const isOpen = $derived(map.id === maps.selected)}
+      {const isForeignMap = $derived(map.kind === "map" && map.results === undefined)}
       <WorkRow
         name={map.name}
         mark={mapMark(map)}
@@ -82,21 +82,23 @@
               keep="Keep job"
               reason={operatorReason()}
               line={commandLineOf("map.cancel", map.name)}
-              onconfirm={() => maps.cancel(map)}>Cancel…</Confirm
+              onconfirm={() => maps.cancel(map)}
             >
+              Cancel…
+            </Confirm>
           {:else if map.can_resume}
             <Button small reason={operatorReason()} onclick={() => maps.resume(map)}>
               {map.kind === "map" ? "Resume" : "Run again"}
             </Button>
           {:else if map.can_repeat}
-            <Button small reason={operatorReason()} onclick={() => maps.runAgain(map)}
-              >Run again</Button
-            >
+            <Button small reason={operatorReason()} onclick={() => maps.runAgain(map)}>
+              Run again
+            </Button>
           {/if}
         {/snippet}
-        <code class={{ clip: !isOpen }}
-          >{isForeignMap ? "For example: " : ""}{fromTemplate(map.command)}</code
-        >
+        <code class={{ clip: !isOpen }}>
+          {isForeignMap ? "For example: " : ""}{fromTemplate(map.command)}
+        </code>
         {#if map.kind === "map" && map.succeeded < map.total}
           <Bar
             share={(100 * map.succeeded) / map.total}
@@ -123,9 +125,9 @@
   </ul>
   {#if shown.length < rows.length}
     <div>
-      <Button small look="ghost" onclick={() => (showsAll = true)}
-        >Show {count(rows.length - shown.length)} more</Button
-      >
+      <Button small look="ghost" onclick={() => (showsAll = true)}>
+        Show {count(rows.length - shown.length)} more
+      </Button>
     </div>
   {/if}
 </Section>

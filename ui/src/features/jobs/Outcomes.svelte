@@ -46,13 +46,15 @@
         <StatusMark {...mark} />
         <span class="quiet detail">{detail}</span>
         {#if job !== null}
-          {@const action = key === shown ? "Hide output" : "Show output"}
+          {const action = $derived(key === shown ? "Hide output" : "Show output")}
           <Button
             small
             look="ghost"
             aria-label="{action} of {label}"
-            onclick={() => (choice = key === shown ? null : key)}>{action}</Button
+            onclick={() => (choice = key === shown ? null : key)}
           >
+            {action}
+          </Button>
         {/if}
       </div>
       {#if job !== null && key === shown}

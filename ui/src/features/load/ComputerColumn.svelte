@@ -74,9 +74,9 @@
     {#if badge !== null}<span class="badge">{badge}</span>{/if}
     {#if copyNote}<p class="quiet">{copyNote}</p>{/if}
     {#if peak && peakTime !== undefined}
-      <button title="Show what happened then" onclick={() => onpick(peakTime)}
-        >{peak}{peakCause}</button
-      >
+      <button title="Show what happened then" onclick={() => onpick(peakTime)}>
+        {peak}{peakCause}
+      </button>
     {/if}
   </header>
   {@render group(charts.filter(({ series }) => isMainChart(series)))}

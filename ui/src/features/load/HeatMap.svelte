@@ -113,8 +113,10 @@
             title={row.answered ? row.name : `No response from ${row.name}`}
             onclick={() => {
               onchoose(row.node, null);
-            }}>{row.name}</button
+            }}
           >
+            {row.name}
+          </button>
         </li>
       {/each}
     </ul>

@@ -42,8 +42,8 @@
           <tr>
             <th scope="row">{computer.name}</th>
             {#each metrics as metric (metric)}
-              {@const series = seriesOf(computer, metric)}
-              {@const { unit } = METRICS[metric]}
+              {const series = $derived(seriesOf(computer, metric))}
+              {const { unit } = $derived(METRICS[metric])}
               <td class="number">
                 {#if series}
                   {formatOverall(series)}

@@ -71,10 +71,10 @@
 </script>
 
 {#snippet row(workload: Workload)}
-  {@const { kind, name, cpu_percent: cpu, memory_bytes: memory } = workload}
-  {@const key = keyOf(workload)}
-  {@const shade = shaded.find((other) => keyOf(other.workload) === key)?.shade}
-  {@const isChosen = chosen !== undefined && key === chosenKey}
+  {const { kind, name, cpu_percent: cpu, memory_bytes: memory } = $derived(workload)}
+  {const key = $derived(keyOf(workload))}
+  {const shade = $derived(shaded.find((other) => keyOf(other.workload) === key)?.shade)}
+  {const isChosen = $derived(chosen !== undefined && key === chosenKey)}
   <tr>
     <th scope="row" title={name}>
       {#if shade}
@@ -84,12 +84,13 @@
           title="Chart only {name}"
           aria-pressed={isChosen}
           onclick={() => (chosenKey = isChosen ? undefined : key)}
-          ><i style:background="var(--color-{shade.role})" style:opacity={shade.strength}
-          ></i></button
         >
+          <i style:background="var(--color-{shade.role})" style:opacity={shade.strength}></i>
+        </button>
       {:else}<span class="swatch"></span>{/if}
-      {#if kind === "agent" && exists(name)}<a href={agentHref(name)}>{name}</a
-        >{:else if kind === "job"}<a href={pageHref("jobs")}>{name}</a>{:else}{name}{/if}
+      {#if kind === "agent" && exists(name)}<a href={agentHref(name)}>
+          {name}
+        </a>{:else if kind === "job"}<a href={pageHref("jobs")}>{name}</a>{:else}{name}{/if}
       {#if kind !== "agent" && kind !== "rest"}
         <span class="quiet">
           {kind}{stopped.some((other) => keyOf(other) === key) ? ", stopped" : ""}

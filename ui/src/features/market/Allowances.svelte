@@ -63,8 +63,10 @@
             <Button
               small
               reason={adminReason()}
-              onclick={() => void reservations.allow([account], 0, interval_ms)}>End</Button
+              onclick={() => void reservations.allow([account], 0, interval_ms)}
             >
+              End
+            </Button>
           </td>
         </tr>
       {/each}

@@ -86,15 +86,19 @@
         action="Close auction"
         sentence={closeEffect(auction, personName)}
         line={commandLineOf("auction.close", auction.auction)}
-        onconfirm={() => market.close(auction)}>Close now…</Confirm
+        onconfirm={() => market.close(auction)}
       >
+        Close now…
+      </Confirm>
       <Confirm
         action="Cancel auction"
         sentence={cancelEffect(auction, personName)}
         keep="Keep auction"
         line={commandLineOf("auction.cancel", auction.auction)}
-        onconfirm={() => market.cancel(auction)}>Cancel…</Confirm
+        onconfirm={() => market.cancel(auction)}
       >
+        Cancel…
+      </Confirm>
     {/if}
   {/snippet}
 
@@ -131,9 +135,9 @@
 
   {#snippet side()}
     {#if working.length > 0}
-      <Section title="How the price came about" card
-        ><Amounts label="Price" rows={working} sums /></Section
-      >
+      <Section title="How the price came about" card>
+        <Amounts label="Price" rows={working} sums />
+      </Section>
     {/if}
     {#if payments.length > 0}
       <Section title="Payments" card><Amounts label="Payments" rows={payments} /></Section>

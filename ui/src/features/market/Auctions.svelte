@@ -23,8 +23,9 @@
         <th scope="col" class="wide">Auction</th>
         <th scope="col" class="phase">State</th>
         <th scope="col" class="number slim roomy">Bids</th>
-        <th scope="col" class="number slim roomy" title="Minimum bid, or current price">Min. bid</th
-        >
+        <th scope="col" class="number slim roomy" title="Minimum bid, or current price">
+          Min. bid
+        </th>
         <th scope="col" class="wide">Ends or result</th>
       </tr>
     </thead>

@@ -107,8 +107,10 @@
                 ? `Minimum bid: ${formatCredits(minBid)}.`
                 : amount > credits
                   ? balanceText
-                  : null)}>{texts.action}</Button
+                  : null)}
         >
+          {texts.action}
+        </Button>
       </span>
     {/snippet}
   </Field>

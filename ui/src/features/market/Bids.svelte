@@ -27,9 +27,9 @@
     <tbody>
       {#each rows.toSorted((a, b) => b.position - a.position) as row (row.position)}
         <tr data-state={row.state}>
-          <th scope="row" title={accountTitle(row.bidder, personName)}
-            >{accountTitle(row.bidder, personName)}</th
-          >
+          <th scope="row" title={accountTitle(row.bidder, personName)}>
+            {accountTitle(row.bidder, personName)}
+          </th>
           <td class="number">{row.amount === null ? "sealed" : count(row.amount)}</td>
           <td class="number spare">{period(row.after_ms)}</td>
           <td class="state"><StatusMark {...BID_STATES[row.state]} /></td>

@@ -91,7 +91,7 @@
 
 {#snippet fields(list: typeof options)}
   {#each list as { option, text, isInvalid } (option.name)}
-    {@const scale = optionScale(option)}
+    {const scale = $derived(optionScale(option))}
     <TextField
       label="{optionLabel(option.name)} ({option.unit === 'ms' ? 's' : option.unit})"
       fault={isInvalid && text !== ""

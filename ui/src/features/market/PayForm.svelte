@@ -100,8 +100,10 @@
   {/if}
   <Button
     reason={mayIssue ? reason : "Only an admin can issue credits."}
-    onclick={() => void pay("ledger.issue")}>Issue</Button
+    onclick={() => void pay("ledger.issue")}
   >
+    Issue
+  </Button>
 </form>
 
 <style>

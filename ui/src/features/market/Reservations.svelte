@@ -31,7 +31,7 @@
 
 <ul aria-label="Reservations">
   {#each views as view (view.reservation)}
-    {@const isOwn = view.holder === cluster.status?.node}
+    {const isOwn = $derived(view.holder === cluster.status?.node)}
     <li>
       <p>
         <strong>{targetName(view.terms.target, nodeName)}</strong>
@@ -53,8 +53,10 @@
           keep="Keep reservation"
           reason={workerReason() ?? deviceReason()}
           line={commandLineOf("reservation.release", view.reservation)}
-          onconfirm={() => reservations.giveUp(view.reservation)}>Give up…</Confirm
+          onconfirm={() => reservations.giveUp(view.reservation)}
         >
+          Give up…
+        </Confirm>
       {/if}
     </li>
   {/each}

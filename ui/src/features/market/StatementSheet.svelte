@@ -23,11 +23,11 @@
 <div class="sheet">
   <p>
     <strong class="balance">{count(statement.balance)}</strong>
-    <span class="quiet"
-      >credits{statement.brought_forward === 0
+    <span class="quiet">
+      credits{statement.brought_forward === 0
         ? ""
-        : `, ${count(statement.brought_forward)} before the oldest line`}</span
-    >
+        : `, ${count(statement.brought_forward)} before the oldest line`}
+    </span>
   </p>
   {#if statement.lines.length > 1}<BalanceChart {statement} />{/if}
   <Table dense label="Statement">
@@ -45,9 +45,9 @@
         <tr>
           <td title={formatDateTime(line.at)}>{formatTime(line.at, now())}</td>
           <td class="wrap">{describeEntry(line, lotOf)}</td>
-          <td class="spare" title={formatAccount(line.counterparty, ownerName)}
-            >{formatAccount(line.counterparty, ownerName)}</td
-          >
+          <td class="spare" title={formatAccount(line.counterparty, ownerName)}>
+            {formatAccount(line.counterparty, ownerName)}
+          </td>
           <td class="number">{signed(line.change)}</td>
           <td class="number">{count(line.balance)}</td>
         </tr>

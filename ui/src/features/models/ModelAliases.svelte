@@ -36,6 +36,12 @@
     [isAdding, name, chosen, fault] = [true, "", [], null];
   }
 
+  function choose(model: string, isChosen: boolean) {
+    chosen = models
+      .map(({ name }) => name)
+      .filter((other) => (other === model ? isChosen : chosen.includes(other)));
+  }
+
   async function add(event: SubmitEvent) {
     event.preventDefault();
     if (addReason !== null) return;
@@ -83,7 +89,13 @@
         <legend>Models that answer</legend>
         {#each models as model (model.name)}
           <label>
-            <input type="checkbox" value={model.name} bind:group={chosen} />
+            <input
+              type="checkbox"
+              value={model.name}
+              bind:checked={
+                () => chosen.includes(model.name), (isChecked) => choose(model.name, isChecked)
+              }
+            />
             {model.hosted ? `${model.name} (hosted, may cost money)` : model.name}
           </label>
         {/each}

@@ -52,8 +52,10 @@
           sentence="The key stops working on all computers."
           reason={operatorReason()}
           line={commandLineOf("model.revoke_key", key.name)}
-          onconfirm={() => modelKeys.revoke(key.name)}>Revoke…</Confirm
+          onconfirm={() => modelKeys.revoke(key.name)}
         >
+          Revoke…
+        </Confirm>
         <p class={key.status === "active" ? "quiet" : "refused"}>{describeUsage(key)}</p>
       </li>
     {/each}

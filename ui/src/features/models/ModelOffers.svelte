@@ -20,8 +20,8 @@
 
 <ul>
   {#each offers as offer (offer.port)}
-    {@const needsKey = offer.spec.secrets.length > 0}
-    {@const key = keys[offer.port]?.trim() ?? ""}
+    {const needsKey = $derived(offer.spec.secrets.length > 0)}
+    {const key = $derived(keys[offer.port]?.trim() ?? "")}
     <li>
       <div>
         <strong>{offer.spec.name}</strong>

@@ -57,7 +57,7 @@
 
 <ul>
   {#each servers as server (server.id)}
-    {@const row = rowOf(server)}
+    {const row = $derived(rowOf(server))}
     <li>
       <StatusMark {...STATUSES[statusOf(server)]} bare />
       <a class="clip" href={agentHref(server.id)}>{server.id}</a>
@@ -71,8 +71,10 @@
             ? "Your computers no longer offer its models. The server itself keeps running."
             : "Your computers no longer offer its models. Its key, if any, stays under Secrets in Settings."}
           {reason}
-          onconfirm={() => removeAgent(server.id)}>Remove…</Confirm
+          onconfirm={() => removeAgent(server.id)}
         >
+          Remove…
+        </Confirm>
       {/if}
       <p class="quiet">{describe(server)}</p>
       {#if row !== undefined && servers.length > 1}

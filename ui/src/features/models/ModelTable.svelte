@@ -37,8 +37,9 @@
         <td>{placeOf(row)}</td>
         <td><StatusMark {...modelMark(row)} /></td>
         <td class="roomy"><a href={agentHref(row.agent)}>{row.agent}</a></td>
-        <td class="number roomy">{row.context_tokens === null ? "–" : count(row.context_tokens)}</td
-        >
+        <td class="number roomy">
+          {row.context_tokens === null ? "–" : count(row.context_tokens)}
+        </td>
         <td class="number">{row.tokens_per_s === null ? "–" : count(row.tokens_per_s)}</td>
       </tr>
     {/each}

@@ -24,7 +24,7 @@
   <p class="quiet">{sentence}</p>
 {/each}
 {#if node.drill}
-  {@const { state, started, text, stacks } = node.drill}
+  {const { state, started, text, stacks } = $derived(node.drill)}
   <div class="report" role="status">
     <p class="state">
       <StatusMark {...STATES[state]} />
@@ -47,8 +47,10 @@
       sentence={warning}
       line="covey node drill {node.name}"
       {reason}
-      onconfirm={() => startDrill(node.id)}>Run a drill</Confirm
+      onconfirm={() => startDrill(node.id)}
     >
+      Run a drill
+    </Confirm>
   </div>
 {/if}
 

@@ -33,9 +33,9 @@
       <tr>
         <th scope="row"><a class="clip" href={nodeHref(node)}>{nodeName(node)}</a></th>
         {#if link}
-          <td class="number" title="95 % within {formatMicros(link.rtt_p95_us)}"
-            >{formatMicros(link.rtt_us)}</td
-          >
+          <td class="number" title="95 % within {formatMicros(link.rtt_p95_us)}">
+            {formatMicros(link.rtt_us)}
+          </td>
           <td class="number">{percent(link.late_percent)}</td>
         {:else}
           <td colspan="2"><StatusMark {...NODE_STATES[state]} /></td>

@@ -39,21 +39,25 @@
     sentence="{cordonEffect(node.name, false)}{draining ? ' Agents that moved do not return.' : ''}"
     {reason}
     line={commandLineOf("node.uncordon", node.name)}
-    onconfirm={() => actions.cordon(node.id, false, node.name)}>Take agents again</Confirm
+    onconfirm={() => actions.cordon(node.id, false, node.name)}
   >
+    Take agents again
+  </Confirm>
 {:else if scheduling?.leaving !== true}
   <Confirm
     action="Keep new agents off {node.name}"
     sentence={cordonEffect(node.name, true)}
     {reason}
     line={commandLineOf("node.cordon", node.name)}
-    onconfirm={() => actions.cordon(node.id, true, node.name)}>Take no new agents</Confirm
+    onconfirm={() => actions.cordon(node.id, true, node.name)}
   >
+    Take no new agents
+  </Confirm>
 {/if}
 {#if !draining && scheduling?.leaving !== true}
-  <Button small {reason} aria-haspopup="dialog" onclick={() => (isDialogOpen = true)}
-    >Move agents off…</Button
-  >
+  <Button small {reason} aria-haspopup="dialog" onclick={() => (isDialogOpen = true)}>
+    Move agents off…
+  </Button>
 {/if}
 
 {#if isDialogOpen}
@@ -87,8 +91,10 @@
         onclick={() => {
           isDialogOpen = false;
           actions.drain(node.id, minutes * MINUTE_MS, node.name);
-        }}>Empty {node.name}</Button
+        }}
       >
+        Empty {node.name}
+      </Button>
     {/snippet}
   </Modal>
 {/if}

@@ -39,9 +39,9 @@
   <dd>{osLabel(node.os)} {node.arch}</dd>
   <dt>Covey</dt>
   <dd>
-    {node.version}{#if node.started}, <span title={formatDateTime(node.started)}
-        >started {ago(node.started, now)}</span
-      >{/if}
+    {node.version}{#if node.started}, <span title={formatDateTime(node.started)}>
+        started {ago(node.started, now)}
+      </span>{/if}
   </dd>
   <dt>Role</dt>
   <dd>

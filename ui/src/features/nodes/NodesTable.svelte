@@ -99,8 +99,10 @@
           class="otherwise clip"
           title="{pluralize(node.seen_by.length, 'other member')} {node.seen_by.length === 1
             ? 'reports'
-            : 'report'} another state">disputed</span
+            : 'report'} another state"
         >
+          disputed
+        </span>
       {/if}
     {:else if key === "agents"}
       {count(node.agents)}

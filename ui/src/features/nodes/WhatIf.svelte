@@ -74,7 +74,7 @@
   {/if}
   <ul class="groups">
     {#each groups as group (group.key)}
-      {@const showsAll = expandedGroups.has(group.key) || group.agents.length <= MAX_NAMES}
+      {const showsAll = $derived(expandedGroups.has(group.key) || group.agents.length <= MAX_NAMES)}
       <li>
         <p class="where">
           <StatusMark

@@ -49,8 +49,8 @@
 
 <ul>
   {#each archives as archive (archive.id)}
-    {@const lines = openArchive?.id === archive.id ? openArchive.lines : undefined}
-    {@const replayed = lastReplay?.id === archive.id ? lastReplay.replayed : undefined}
+    {const lines = $derived(openArchive?.id === archive.id ? openArchive.lines : undefined)}
+    {const replayed = $derived(lastReplay?.id === archive.id ? lastReplay.replayed : undefined)}
     <li>
       <header>
         <h3>{archive.cluster_name}</h3>
@@ -63,14 +63,18 @@
             small
             aria-expanded={lines !== undefined}
             aria-label="Show archive of {archive.cluster_name}"
-            onclick={() => toggleArchive(archive.id)}>{lines ? "Hide" : "Show"}</Button
+            onclick={() => toggleArchive(archive.id)}
           >
+            {lines ? "Hide" : "Show"}
+          </Button>
           <Button
             small
             {reason}
             aria-label="Restore archive of {archive.cluster_name}"
-            onclick={() => replay(archive.id)}>Restore</Button
+            onclick={() => replay(archive.id)}
           >
+            Restore
+          </Button>
         </span>
       </header>
       {#if lines?.length === 0}

@@ -31,8 +31,10 @@
       action="Mark as home"
       sentence="Every device in this network can then open the agents that are shared with the local network, and agents from other computers may run here."
       line="covey node home"
-      onconfirm={() => onhome(true)}>Mark as home…</Confirm
+      onconfirm={() => onhome(true)}
     >
+      Mark as home…
+    </Confirm>
   {/if}
 </div>
 

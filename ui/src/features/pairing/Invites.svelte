@@ -118,10 +118,10 @@
 {#if invites.length > 0}
   <ul>
     {#each invites as invite (invite.id)}
-      {@const role = ROLES[invite.role].label.toLowerCase()}
-      {@const label = invite.reusable
-        ? `Join key for any number of ${role}s`
-        : `Invite for one ${role}`}
+      {const role = $derived(ROLES[invite.role].label.toLowerCase())}
+      {const label = $derived(
+        invite.reusable ? `Join key for any number of ${role}s` : `Invite for one ${role}`,
+      )}
       <li>
         <span>{label}</span>
         <span class="number quiet">{timeLeft(invite.expires)} left</span>
@@ -130,8 +130,10 @@
           look="ghost"
           aria-label="Revoke {label.toLowerCase()}"
           {reason}
-          onclick={() => onrevoke(invite.id)}>Revoke</Button
+          onclick={() => onrevoke(invite.id)}
         >
+          Revoke
+        </Button>
       </li>
     {/each}
   </ul>
@@ -141,8 +143,10 @@
         action="Revoke all"
         sentence="All invites and join keys stop working. Computers that have already joined stay in the cluster."
         {reason}
-        onconfirm={onrevokeall}>Revoke all…</Confirm
+        onconfirm={onrevokeall}
       >
+        Revoke all…
+      </Confirm>
     </div>
   {/if}
 {:else}

@@ -37,9 +37,9 @@
   </p>
   {#snippet footer()}
     <Button onclick={() => onanswer(false)}>Cancel</Button>
-    <Button look={alone ? "primary" : "danger"} onclick={() => onanswer(true)}
-      >{alone ? "Join" : "Leave"}</Button
-    >
+    <Button look={alone ? "primary" : "danger"} onclick={() => onanswer(true)}>
+      {alone ? "Join" : "Leave"}
+    </Button>
   {/snippet}
 </Modal>
 

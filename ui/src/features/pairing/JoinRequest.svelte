@@ -105,8 +105,10 @@
           look="ghost"
           title="Declines the request"
           reason={busy ? "In progress." : reason}
-          onclick={() => respond(onrefuse)}>Decline</Button
+          onclick={() => respond(onrefuse)}
         >
+          Decline
+        </Button>
       {/if}
     </div>
   </div>

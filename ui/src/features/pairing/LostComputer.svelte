@@ -67,16 +67,16 @@
         {#if view.uninformed.length === 0}
           All your computers know that it was removed.
         {:else}
-          <strong
-            >Not confirmed yet by {list(view.uninformed.map((id) => cluster.nodeName(id)))}.</strong
-          >
+          <strong>
+            Not confirmed yet by {list(view.uninformed.map((id) => cluster.nodeName(id)))}.
+          </strong>
           Until a computer has been connected to the others, it may still accept {name}.
         {/if}
       </p>
       <p>Unless its disk is encrypted, whoever has it can read the following.</p>
     {/if}
     {#if view}
-      {@const { held, schedules } = view}
+      {const { held, schedules } = $derived(view)}
       <section aria-label="Secrets to change">
         <h3>Secrets</h3>
         {#each held.secrets as secret (secret)}
@@ -86,8 +86,10 @@
               small
               reason={isRemoved ? null : `Remove ${name} first, or it gets the new value too.`}
               aria-label="Change {secret}"
-              onclick={() => onsecret(secret)}>Change</Button
+              onclick={() => onsecret(secret)}
             >
+              Change
+            </Button>
           </p>
         {:else}
           <p class="quiet">None that is still in use.</p>

@@ -33,7 +33,7 @@
   </thead>
   <tbody>
     {#each nodes as node (node.id)}
-      {@const lastSeen = lastSeenAt(node, now)}
+      {const lastSeen = $derived(lastSeenAt(node, now))}
       <tr>
         <th scope="row">
           <span class="name">
@@ -90,8 +90,10 @@
                   onclick={() => {
                     close();
                     setQuery({ lost: node.id });
-                  }}>Lost or stolen…</Button
+                  }}
                 >
+                  Lost or stolen…
+                </Button>
               {/snippet}
             </Danger>
           {/if}

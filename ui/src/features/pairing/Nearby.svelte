@@ -95,8 +95,9 @@
             aria-label="{asked ? 'Requested' : 'Ask to join'} {nameOf(host)}"
             reason={asked ? "Request already sent." : null}
             onclick={() => onask(host.node, nameOf(host))}
-            >{asked ? "Requested" : "Ask to join"}</Button
           >
+            {asked ? "Requested" : "Ask to join"}
+          </Button>
         {:else if host.members === 1 && !asking.includes(host.node)}
           <Button small aria-label="Add {host.name}" {reason} onclick={() => add(host)}>Add</Button>
         {/if}

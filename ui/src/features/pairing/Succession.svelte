@@ -36,7 +36,7 @@
     <Section title={view.is_possible ? "No admin is reachable" : "Unconfirmed admin"} card>
       <div class="body">
         {#each view.claimants as id (id)}
-          {@const name = cluster.nodeName(id)}
+          {const name = $derived(cluster.nodeName(id))}
           <p>{name} has made itself an admin. Its key is <code>{fingerprint(id)}</code>.</p>
           {#if view.is_possible}
             <Danger
@@ -48,8 +48,10 @@
                 `Continue only if all admins are lost for good, and ${name} shows this key: ${fingerprint(id)}.`,
                 "Agents, data, secrets, schedules and settings stay as they are.",
               ]}
-              onconfirm={() => acceptSuccessor(id, name)}>Accept {name} as admin…</Danger
+              onconfirm={() => acceptSuccessor(id, name)}
             >
+              Accept {name} as admin…
+            </Danger>
           {:else}
             <p class="quiet">
               This computer doesn't accept that. On an admin computer, change the role of {name}, or
@@ -72,8 +74,9 @@
               "The lost admins keep their rights until you remove them.",
             ]}
             onconfirm={() => acceptSuccessor(self.id, self.name)}
-            >Make this computer an admin…</Danger
           >
+            Make this computer an admin…
+          </Danger>
         {/if}
       </div>
     </Section>

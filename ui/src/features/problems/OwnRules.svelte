@@ -83,7 +83,7 @@
 {#if definitions.length > 0}
   <ul>
     {#each definitions as rule (rule)}
-      {@const sentence = describeRule(rule, cluster.nodes)}
+      {const sentence = $derived(describeRule(rule, cluster.nodes))}
       <li>
         <span>{sentence}</span>
         <Button
@@ -92,8 +92,9 @@
           aria-label="Remove the rule {sentence}"
           onclick={() =>
             change((definitions) => definitions.filter((definition) => definition !== rule))}
-          >Remove</Button
         >
+          Remove
+        </Button>
       </li>
     {/each}
   </ul>

@@ -42,8 +42,8 @@
 </script>
 
 {#snippet button(remedy: Remedy, look: "plain" | "primary")}
-  {@const { action, line, warning } = remedy}
-  {@const label = remedyLabel(remedy, now())}
+  {const { action, line, warning } = $derived(remedy)}
+  {const label = $derived(remedyLabel(remedy, now()))}
   {#if action === null}
     <CommandLine {line} open />
   {:else if warning !== null}
@@ -53,24 +53,28 @@
       keep="Not now"
       {reason}
       {line}
-      onconfirm={() => applyRemedy(remedy.label, action)}>{label}</Confirm
+      onconfirm={() => applyRemedy(remedy.label, action)}
     >
+      {label}
+    </Confirm>
   {:else}
     <Button
       small
       {look}
       reason={action.command === "open" ? null : reason}
-      onclick={() => applyRemedy(remedy.label, action)}>{label}</Button
+      onclick={() => applyRemedy(remedy.label, action)}
     >
+      {label}
+    </Button>
   {/if}
 {/snippet}
 
 {#snippet dismissal({ rule, subject, dismissed }: ProblemView)}
   {#if rule !== null}
     {#if dismissed}
-      <Button small look="ghost" {reason} onclick={() => restoreProblem({ rule, subject })}
-        >Show again</Button
-      >
+      <Button small look="ghost" {reason} onclick={() => restoreProblem({ rule, subject })}>
+        Show again
+      </Button>
     {/if}
     <Button
       small
@@ -84,23 +88,24 @@
 {/snippet}
 
 {#snippet row(shown: ProblemView)}
-  {@const { Icon, label: severity } = MARKS[shown.severity]}
-  {@const remedies = shown.remedies.filter(isNewHere)}
+  {const { Icon, label: severity } = $derived(MARKS[shown.severity])}
+  {const remedies = $derived(shown.remedies.filter(isNewHere))}
   <span class={["mark", shown.severity]} role="img" aria-label={severity}>
     <Icon aria-hidden="true" />
   </span>
   <p>
     <strong class={isNotice(shown) ? "aside" : "what"}>{shown.text}</strong>
-    {#if shown.detail !== ""}<span class="quiet detail">{shown.detail.replaceAll("`", "")}</span
-      >{/if}
+    {#if shown.detail !== ""}<span class="quiet detail">
+        {shown.detail.replaceAll("`", "")}
+      </span>{/if}
     <a href={guideHref(PROBLEM_GUIDES[shown.kind])} aria-haspopup="dialog">Guide</a>
     {#if shown.next}<span class="next">{nextSentence(shown.next, now())}</span>{/if}
   </p>
   <div class="remedies">
     {#if shown.since !== null}
-      <time class="quiet number" title={formatDateTime(shown.since)}
-        >since {formatMinute(shown.since, now())}</time
-      >
+      <time class="quiet number" title={formatDateTime(shown.since)}>
+        since {formatMinute(shown.since, now())}
+      </time>
     {/if}
     <!-- Of several remedies, the first shows the cause, and the last mends it. -->
     {#each remedies as remedy, i (remedy.line)}

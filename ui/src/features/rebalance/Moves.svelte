@@ -31,7 +31,7 @@
 
 <ol aria-label={label}>
   {#each visibleMoves as move (move.name)}
-    {@const mark = markOf(move)}
+    {const mark = $derived(markOf(move))}
     <li>
       <p class="line">
         <a class="clip" href={agentHref(move.name)}>{move.name}</a>

@@ -90,8 +90,10 @@
         : `, ${rateLabel(intervalMs)}`}. You can pause or end this at any time. Moved agents do not return."
       look="primary"
       {reason}
-      onconfirm={() => onstart(moves, intervalMs)}>Start…</Confirm
+      onconfirm={() => onstart(moves, intervalMs)}
     >
+      Start…
+    </Confirm>
   </div>
   {#if reason}<p class="quiet reason">{reason}</p>{/if}
   <h3>Planned order</h3>

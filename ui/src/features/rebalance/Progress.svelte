@@ -62,9 +62,9 @@
   {:else if status === "paused"}
     No new moves until resumed. Current moves finish.
   {:else}
-    <span title={formatDateTime(plan.started)}
-      >Started {ago(plan.started, now)}, {rateLabel(plan.interval_ms)}.</span
-    >
+    <span title={formatDateTime(plan.started)}>
+      Started {ago(plan.started, now)}, {rateLabel(plan.interval_ms)}.
+    </span>
   {/if}
 </p>
 {#if open}
@@ -82,8 +82,10 @@
         : 'they are'}. Moved agents do not return."
       {reason}
       line={commandLineOf("rebalance.abort")}
-      onconfirm={() => onsteer("abort")}>End…</Confirm
+      onconfirm={() => onsteer("abort")}
     >
+      End…
+    </Confirm>
   </div>
   {#if reason}<p class="quiet reason">{reason}</p>{/if}
 {/if}

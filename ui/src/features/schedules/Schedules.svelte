@@ -65,9 +65,9 @@
   {:else}
     <ul>
       {#each schedules.list as schedule (schedule.name)}
-        {@const { name, job, runs, zone, timeout_ms } = schedule}
-        {@const isOpen = route().query["schedule"] === name}
-        {@const backup = backupOf(job)}
+        {const { name, job, runs, zone, timeout_ms } = $derived(schedule)}
+        {const isOpen = $derived(route().query["schedule"] === name)}
+        {const backup = $derived(backupOf(job))}
         <WorkRow
           {name}
           mark={markOf(schedule)}
@@ -77,8 +77,9 @@
           {#snippet actions()}
             <Button small reason={operatorReason()} onclick={() => runNow(name)}>Run now</Button>
             {#if job !== null}
-              <Button small reason={operatorReason()} onclick={() => onedit(schedule)}>Edit…</Button
-              >
+              <Button small reason={operatorReason()} onclick={() => onedit(schedule)}>
+                Edit…
+              </Button>
             {/if}
             <Confirm
               action="Remove {name}"
@@ -86,8 +87,10 @@
               keep="Keep schedule"
               reason={operatorReason()}
               line={commandLineOf("schedule.remove", name)}
-              onconfirm={() => schedules.remove(name)}>Remove…</Confirm
+              onconfirm={() => schedules.remove(name)}
             >
+              Remove…
+            </Confirm>
           {/snippet}
           {#if backup}
             <p>Backs up {backup.source} to {backup.destination}</p>
@@ -96,7 +99,7 @@
           {/if}
           <p class="quiet times"><span>{timesOf(schedule)}</span><RunMarks {runs} /></p>
           {#if isOpen}
-            {@const outcomes = outcomesOf(schedule)}
+            {const outcomes = $derived(outcomesOf(schedule))}
             <p class="quiet">
               Time zone {formatZone(zone)}.
               {timeout_ms === null ? "" : `A run is ended after ${span(timeout_ms)}.`}

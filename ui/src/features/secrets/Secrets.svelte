@@ -64,7 +64,7 @@
   {#if secrets.fault}<p class="bad" role="alert">{secrets.fault}</p>{/if}
   <ul>
     {#each secrets.list ?? [] as secret (secret.name)}
-      {@const { name, at, agents, exposed_to } = secret}
+      {const { name, at, agents, exposed_to } = $derived(secret)}
       <li aria-label={name}>
         <KeyRound aria-hidden="true" />
         <div class="text">
@@ -91,9 +91,9 @@
           {/if}
         </div>
         <div class="actions">
-          <Button small reason={changeReason(secret)} onclick={() => (shared = secret)}
-            >Readers</Button
-          >
+          <Button small reason={changeReason(secret)} onclick={() => (shared = secret)}>
+            Readers
+          </Button>
           <Button
             small
             reason={changeReason(secret)}
@@ -107,16 +107,20 @@
               sentence="Brings back the previous value. Agents get it the next time they start."
               reason={changeReason(secret)}
               line={commandLineOf("secret.revert", name)}
-              onconfirm={() => secrets.revert(name)}>Revert</Confirm
+              onconfirm={() => secrets.revert(name)}
             >
+              Revert
+            </Confirm>
           {/if}
           <Confirm
             action="Remove {name}"
             sentence="The value is deleted on all computers. {effectOfRemoval(name, agents)}"
             reason={changeReason(secret)}
             line={commandLineOf("secret.remove", name)}
-            onconfirm={() => secrets.remove(name)}>Remove</Confirm
+            onconfirm={() => secrets.remove(name)}
           >
+            Remove
+          </Confirm>
         </div>
       </li>
     {:else}

@@ -20,7 +20,7 @@
 </script>
 
 {#if view}
-  {@const session = view}
+  {const session = $derived(view)}
   {#if session.subject_bytes !== undefined}
     <div>
       <WholeSubject sizeBytes={session.subject_bytes} onload={() => sessions.subjectOf(session)} />

@@ -64,9 +64,9 @@
   </div>
   {#snippet footer()}
     <Button onclick={onclose}>Close</Button>
-    <Button look="primary" reason={busy ? "In progress." : missing} onclick={begin}
-      >Try the question</Button
-    >
+    <Button look="primary" reason={busy ? "In progress." : missing} onclick={begin}>
+      Try the question
+    </Button>
   {/snippet}
 </Modal>
 

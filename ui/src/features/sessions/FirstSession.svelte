@@ -20,9 +20,9 @@
   <ul>
     {#each USES as { id, label, text } (id)}
       <li>
-        <Button look="primary" {reason} aria-haspopup="dialog" onclick={() => onchoose(id)}
-          >{label}…</Button
-        >
+        <Button look="primary" {reason} aria-haspopup="dialog" onclick={() => onchoose(id)}>
+          {label}…
+        </Button>
         <p class="quiet">{text}</p>
       </li>
     {/each}

@@ -29,7 +29,7 @@
 
 <div class="lanes">
   {#each lanes as [agent, own] (agent)}
-    {@const speaker = own[0].speaker}
+    {const speaker = $derived(own[0].speaker)}
     <span class="clip" title={speaker} aria-hidden="true">{speaker}</span>
     <div class="lane" role="img" aria-label="{speaker}: {own.map(describe).join('; ')}">
       {#each own as turn, index (index)}

@@ -34,15 +34,15 @@
     <Button aria-haspopup="dialog" aria-expanded={opened} onclick={open}>Other kinds…</Button>
   {/snippet}
   {#snippet body({ close })}
-    {@const choose = (action: () => void) => {
+    {const choose = $derived((action: () => void) => {
       close();
       action();
-    }}
+    })}
     <div class="entries">
       {#each protocols as { name } (name)}
-        <Button look="ghost" {reason} onclick={() => choose(() => onstart(name))}
-          >{protocolLabel(name)}…</Button
-        >
+        <Button look="ghost" {reason} onclick={() => choose(() => onstart(name))}>
+          {protocolLabel(name)}…
+        </Button>
       {/each}
     </div>
     <div class="entries">

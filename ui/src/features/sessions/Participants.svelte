@@ -52,8 +52,10 @@
     </Button>
     <Button
       reason={invited.length === 0 ? "No participant selected." : null}
-      onclick={() => onchange([])}>Clear {count(invited.length)}</Button
+      onclick={() => onchange([])}
     >
+      Clear {count(invited.length)}
+    </Button>
   </div>
 {/if}
 <fieldset>

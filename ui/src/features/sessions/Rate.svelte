@@ -30,9 +30,9 @@
 
 <Popover label="Rate a participant">
   {#snippet trigger({ open, opened })}
-    <Button small aria-haspopup="dialog" aria-expanded={opened} onclick={open}
-      >Rate a participant…</Button
-    >
+    <Button small aria-haspopup="dialog" aria-expanded={opened} onclick={open}>
+      Rate a participant…
+    </Button>
   {/snippet}
   {#snippet body({ close })}
     <form
@@ -68,8 +68,10 @@
         look="primary"
         reason={isPercentage(accuracy) && isPercentage(efficiency)
           ? null
-          : "Enter two numbers up to 100."}>Rate {participantName(agent, cluster.nodes)}</Button
+          : "Enter two numbers up to 100."}
       >
+        Rate {participantName(agent, cluster.nodes)}
+      </Button>
     </form>
   {/snippet}
 </Popover>

@@ -90,8 +90,10 @@
         sentence="The session ends without a result."
         keep="Keep session"
         line={commandLineOf("session.cancel", row.id)}
-        onconfirm={oncancel}>Cancel…</Confirm
+        onconfirm={oncancel}
       >
+        Cancel…
+      </Confirm>
     {/if}
   {/snippet}
 
@@ -102,7 +104,7 @@
       {#if session.text}
         <Markdown text={session.text.text} />
         {#each Object.entries(session.text.dissent) as [agent, objection] (agent)}
-          {@const critic = speakerOf(session, agent, personName)}
+          {const critic = $derived(speakerOf(session, agent, personName))}
           <p class="quiet">{critic} {verbFor(critic, "disagree")}: {objection}</p>
         {/each}
       {/if}

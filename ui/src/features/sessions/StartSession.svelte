@@ -178,7 +178,9 @@
       </Columns>
       <Columns>
         {#each foldedOptions as option (option.name)}
-          {@const label = `${LABELS[option.name] ?? toTitle(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`}
+          {const label = $derived(
+            `${LABELS[option.name] ?? toTitle(option.name)}${option.unit === "" ? "" : ` (${option.unit})`}`,
+          )}
           {#if option.kind === "choice"}
             <SelectField
               {label}
@@ -213,9 +215,9 @@
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>Cancel</Button>
-    <Button type="submit" form="start-session" look="primary" {reason}
-      >{asksPeople ? "Ask" : "Start session"}</Button
-    >
+    <Button type="submit" form="start-session" look="primary" {reason}>
+      {asksPeople ? "Ask" : "Start session"}
+    </Button>
   {/snippet}
 </Modal>
 

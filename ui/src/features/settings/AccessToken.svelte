@@ -18,8 +18,10 @@
     "Other browsers and programs with the old token lose access.",
     "Jobs that a terminal on this computer is waiting for are cancelled. Agents keep running.",
   ]}
-  onconfirm={replaceToken}>Replace token…</Danger
+  onconfirm={replaceToken}
 >
+  Replace token…
+</Danger>
 
 <style>
   p {

@@ -82,13 +82,15 @@
       small
       reason={reason ??
         (targets.length === 0 ? "Add an address first." : isTesting ? "Sending…" : null)}
-      onclick={test}>{isTesting ? "Sending…" : "Send a test"}</Button
+      onclick={test}
     >
+      {isTesting ? "Sending…" : "Send a test"}
+    </Button>
   {/snippet}
   <ul aria-label="Addresses" aria-live="polite">
     {#each targets as target (target)}
-      {@const { kind: targetKind, address } = parseTarget(target)}
-      {@const outcome = outcomes.find((outcome) => outcome.target === target)}
+      {const { kind: targetKind, address } = $derived(parseTarget(target))}
+      {const outcome = $derived(outcomes.find((outcome) => outcome.target === target))}
       <li>
         <div>
           <p><strong>{KINDS[targetKind].label}</strong> {address}</p>

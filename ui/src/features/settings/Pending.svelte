@@ -25,13 +25,13 @@
 
 <ol>
   {#each pending as { id, change, expires } (id)}
-    {@const text = describe(change)}
+    {const text = $derived(describe(change))}
     <li>
       <span class="change">{text}</span>
       <span class="number quiet">{countdown(expires, now)} left</span>
-      <Button small look="ghost" aria-label="Cancel {text}" onclick={() => onwithdraw(id)}
-        >Cancel</Button
-      >
+      <Button small look="ghost" aria-label="Cancel {text}" onclick={() => onwithdraw(id)}>
+        Cancel
+      </Button>
     </li>
   {/each}
 </ol>

@@ -29,7 +29,7 @@
     />
     <span class="unit quiet">{kind.unit}</span>
   {:else if kind.kind === "duration"}
-    {@const { amount, unit } = splitDuration(value)}
+    {const { amount, unit } = $derived(splitDuration(value))}
     <input
       {...shared}
       class="amount"
@@ -52,8 +52,9 @@
     </select>
   {:else if kind.kind === "choice"}
     <select {...shared} bind:value>
-      {#each kind.choices as choice (choice)}<option value={choice}>{toTitle(choice)}</option
-        >{/each}
+      {#each kind.choices as choice (choice)}<option value={choice}>
+          {toTitle(choice)}
+        </option>{/each}
     </select>
   {:else if kind.kind === "boolean"}
     <input

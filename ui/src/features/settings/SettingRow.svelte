@@ -99,8 +99,10 @@
             small
             {reason}
             title="Applied once enough computers are on, within 10 minutes"
-            onclick={() => save(target, draft ?? shared, true)}>Queue change</Button
+            onclick={() => save(target, draft ?? shared, true)}
           >
+            Queue change
+          </Button>
         {/if}
         <Button small type="submit" look="primary" reason={saveReason}>Save</Button>
       </div>
@@ -112,8 +114,10 @@
           look="ghost"
           {reason}
           aria-label="Reset {setting.title}"
-          onclick={() => save("cluster", null)}>Reset</Button
+          onclick={() => save("cluster", null)}
         >
+          Reset
+        </Button>
       </p>
     {/if}
     {#each exceptions as { place, value, target: where }, index (index)}
@@ -125,8 +129,10 @@
             look="ghost"
             reason={where === "here" ? null : reason}
             aria-label="Reset {setting.title} on {place}"
-            onclick={() => save(where, null)}>Reset</Button
+            onclick={() => save(where, null)}
           >
+            Reset
+          </Button>
         {/if}
       </p>
     {/each}

@@ -39,8 +39,10 @@
               sentence="Restores all settings from version {version}. You can undo this."
               {reason}
               line={commandLineOf("setting.roll_back", version)}
-              onconfirm={() => onrollback(version)}>Roll back…</Confirm
+              onconfirm={() => onrollback(version)}
             >
+              Roll back…
+            </Confirm>
           {:else}
             <span class="quiet">Current</span>
           {/if}

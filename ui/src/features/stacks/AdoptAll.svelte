@@ -123,7 +123,7 @@
       {/if}
       <ol>
         {#each batch.preview?.stacks ?? [] as { stack, plan, obstacles } (stack)}
-          {@const agents = plan?.agents ?? []}
+          {const agents = $derived(plan?.agents ?? [])}
           <li aria-label={stack}>
             <strong>{stack}</strong>
             <code class="quiet">{agents.map(({ spec }) => workloadOf(spec)).join(", ")}</code>

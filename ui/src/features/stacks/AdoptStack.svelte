@@ -43,8 +43,10 @@
         look="primary"
         type="submit"
         form="adopt-file"
-        reason={path.trim() === "" ? "Choose the file." : null}>Show plan</Button
+        reason={path.trim() === "" ? "Choose the file." : null}
       >
+        Show plan
+      </Button>
     {/snippet}
   </Modal>
 {/if}

@@ -49,8 +49,8 @@
       <code>covey exec STACK --service SERVICE -- COMMAND</code>. Replace
       <code>docker compose stop</code> and <code>start</code>, which can leave a service off, with
       <code>covey stop STACK</code> and <code>covey start STACK</code>.
-    </p></Folded
-  >
+    </p>
+  </Folded>
 </section>
 
 <style>

@@ -38,7 +38,7 @@
 {#if outcomes === undefined}<HandOver onprogress={advance} />{/if}
 <ol aria-label="Stacks">
   {#each names as name, index (name)}
-    {@const error = outcomes?.[index]?.error}
+    {const error = $derived(outcomes?.[index]?.error)}
     <li>
       <strong>{name}</strong>
       <StatusMark {...stateOf(name, index)} />

@@ -66,7 +66,7 @@
 </script>
 
 {#if stored && edit}
-  {@const fileFault = stored.node ? manageFault(stored.node) : ""}
+  {const fileFault = $derived(stored.node ? manageFault(stored.node) : "")}
   {#if stored.file !== null && fileFault === null}<FileDifference
       {name}
       revision={stored.revision}
@@ -84,8 +84,9 @@
           small
           reason={manageFault(newHome)}
           onclick={() => (draft = { base: { kind: "new_home", revision: stored.revision } })}
-          >Make {isOtherComputer(newHome) ? cluster.nodeName(newHome) : "this computer"} its home…</Button
         >
+          Make {isOtherComputer(newHome) ? cluster.nodeName(newHome) : "this computer"} its home…
+        </Button>
       </div>
     </Section>
   {/if}
@@ -96,8 +97,10 @@
         small
         look="primary"
         reason={edit.hasChanges ? null : "Edit the text or a variable first."}
-        onclick={() => (draft = edit.draftOn(stored.revision))}>Review changes</Button
+        onclick={() => (draft = edit.draftOn(stored.revision))}
       >
+        Review changes
+      </Button>
     {/snippet}
     <p class="quiet">
       {#if stored.file === null}
@@ -138,9 +141,9 @@
   {#if stored.outside_changes.length > 0}
     <Section title="Changed outside the text" card>
       {#snippet tools()}
-        <Button small onclick={() => (draft = { ...edit.draftOn(stored.revision), reset: true })}
-          >Reset to the text…</Button
-        >
+        <Button small onclick={() => (draft = { ...edit.draftOn(stored.revision), reset: true })}>
+          Reset to the text…
+        </Button>
       {/snippet}
       <p class="quiet">These settings differ from the text. They stay when you edit it here.</p>
       <FieldChanges changes={stored.outside_changes} />

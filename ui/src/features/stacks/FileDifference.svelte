@@ -44,18 +44,20 @@
 
 {#if diffs.length > 0}
   <Section title="The file differs from what runs" card>
-    <Folded label="Show the changes in {files}"
-      ><p class="quiet">Lines with − are only in the file. Lines with + are only in Covey.</p>
-      <Diff files={diffs} /></Folded
-    >
+    <Folded label="Show the changes in {files}">
+      <p class="quiet">Lines with − are only in the file. Lines with + are only in Covey.</p>
+      <Diff files={diffs} />
+    </Folded>
     <div>
       <Button small onclick={() => (isPlanOpen = true)}>Use the file…</Button>
       <Confirm
         action="Overwrite"
         sentence="Overwrites {files} with the version that Covey is running. Lines that are only in the file are lost."
         line="covey stack save {name}"
-        onconfirm={save}>Save to the file…</Confirm
+        onconfirm={save}
       >
+        Save to the file…
+      </Confirm>
     </div>
   </Section>
 {:else if result?.ok === false}

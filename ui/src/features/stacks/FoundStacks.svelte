@@ -73,18 +73,20 @@
           small
           aria-label="Adopt {stack.name}"
           reason={reasonFor(stack.node)}
-          onclick={() => (chosen = stack)}>Adopt</Button
+          onclick={() => (chosen = stack)}
         >
+          Adopt
+        </Button>
       </li>
     {/each}
   </ul>
 {/snippet}
 
 {#snippet computer(id: string)}
-  {@const all = stacksOf(id)}
-  {@const first = all.filter(({ running }) => running > 0).slice(0, MAX_OPEN_ROWS)}
-  {@const rest = all.filter((stack) => !first.includes(stack))}
-  {@const fault = manageFault(id)}
+  {const all = $derived(stacksOf(id))}
+  {const first = $derived(all.filter(({ running }) => running > 0).slice(0, MAX_OPEN_ROWS))}
+  {const rest = $derived(all.filter((stack) => !first.includes(stack)))}
+  {const fault = $derived(manageFault(id))}
   <div role="group" aria-label="Stacks on {cluster.nodeName(id)}">
     <header>
       <h3>On {cluster.nodeName(id)}</h3>
@@ -95,9 +97,9 @@
     {#if fault !== null}<p class="quiet"><ManagementFault node={id} /></p>{/if}
     {@render list(first)}
     {#if rest.length > 0}
-      <Folded label={pluralize(rest.length, first.length > 0 ? "more stack" : "stopped stack")}
-        >{@render list(rest)}</Folded
-      >
+      <Folded label={pluralize(rest.length, first.length > 0 ? "more stack" : "stopped stack")}>
+        {@render list(rest)}
+      </Folded>
     {/if}
   </div>
 {/snippet}

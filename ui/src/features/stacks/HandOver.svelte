@@ -33,7 +33,7 @@
 {#each shown as progress (progress.name)}
   <p role="status">{name === undefined ? `${progress.name}: ` : ""}{progress.text}…</p>
   {#if progress.bytes}
-    {@const [done, total] = progress.bytes}
+    {const [done, total] = $derived(progress.bytes)}
     <Meter label="Copied" share={done / total} text="{bytes(done)} of {bytes(total)}" />
   {/if}
   {#if progress.step === "copying"}

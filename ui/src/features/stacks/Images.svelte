@@ -65,14 +65,16 @@
         sentence={updateSentence(joinList(outdated).join(""), view.unprotected)}
         {reason}
         line={updateLine(outdated)}
-        onconfirm={() => update(outdated)}>Update all…</Confirm
+        onconfirm={() => update(outdated)}
       >
+        Update all…
+      </Confirm>
     {/if}
   {/snippet}
   {#if result?.ok === false}
     <p role="alert">{result.text}</p>
   {:else if view}
-    {@const { undo, unprotected, checked, error } = view}
+    {const { undo, unprotected, checked, error } = $derived(view)}
     <div class="parts">
       <ul>
         {#each view.services as row (row.service)}
@@ -86,8 +88,9 @@
                 {reason}
                 line={updateLine([row.service])}
                 onconfirm={() => update([row.service])}
-                >{row.state === "skipped" ? "Try again…" : "Update…"}</Confirm
               >
+                {row.state === "skipped" ? "Try again…" : "Update…"}
+              </Confirm>
             {/if}
           </li>
         {/each}
@@ -112,10 +115,11 @@
             {reason}
             line="covey rollback {name} {undo.version}{undo.with_data ? ' --with-data' : ''}"
             onconfirm={() => follow("Undoing the update…", undoUpdate(name, undo))}
-            >Undo this update…</Confirm
           >
+            Undo this update…
+          </Confirm>
           {#if undo.with_data}
-            {@const imagesOnly = { ...undo, with_data: false }}
+            {const imagesOnly = $derived({ ...undo, with_data: false })}
             <Confirm
               action="Use the old images"
               sentence="{undoSentence(
@@ -127,8 +131,9 @@
               {reason}
               line="covey rollback {name} {undo.version}"
               onconfirm={() => follow("Undoing the update…", undoUpdate(name, imagesOnly))}
-              >Undo images only…</Confirm
             >
+              Undo images only…
+            </Confirm>
           {/if}
         </div>
       {/if}

@@ -53,18 +53,20 @@
 {/snippet}
 
 {#if result && !result.ok}
-  <Section title="Mounts" card
-    ><p class="quiet">
+  <Section title="Mounts" card>
+    <p class="quiet">
       Covey could not check how these folders are protected. {result.text}
-    </p></Section
-  >
+    </p>
+  </Section>
 {:else if result && result.value.length > 0}
   <Section title="Mounts" card>
     <ul>
       {#each systemLast(result.value) as mount (mount.source)}
-        {@const { source, snapshot, backup } = mount}
+        {const { source, snapshot, backup } = $derived(mount)}
         <!-- A socket has no files, and a shared folder is protected by the stack that owns it. -->
-        {@const hasOwnFiles = mount.class !== "shared" && !mount.choices.includes("system")}
+        {const hasOwnFiles = $derived(
+          mount.class !== "shared" && !mount.choices.includes("system"),
+        )}
         <li aria-label={source}>
           <div class="what">
             <code>{source}</code>
@@ -86,8 +88,10 @@
               sentence="{MOUNT_CLASSES[choice]
                 .hint} Your files stay where they are, and {name} restarts."
               reason={isChanging ? "A change is in progress." : operatorReason()}
-              onconfirm={() => choose(source, choice)}>{ACTIONS[choice]}…</Confirm
+              onconfirm={() => choose(source, choice)}
             >
+              {ACTIONS[choice]}…
+            </Confirm>
           {/each}
         </li>
       {/each}

@@ -24,7 +24,7 @@
 {#if mounts.length > 0}
   <ul aria-label="Mounts">
     {#each systemLast(mounts) as mount (mount.source)}
-      {@const { label, hint } = MOUNT_CLASSES[mount.class]}
+      {const { label, hint } = $derived(MOUNT_CLASSES[mount.class])}
       <li>
         <div>
           <code>{mount.source}</code>

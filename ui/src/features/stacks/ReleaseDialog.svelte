@@ -32,7 +32,7 @@
   const homes = untrack(() => {
     const ids = names.map((name) => {
       const runtime = cluster.agent(name)?.runtime;
-      return runtime?.kind === "project" ? (runtime.home ?? undefined) : undefined;
+      return runtime?.kind === "project" ? runtime.home : undefined;
     });
     return [...new Set(ids.filter(isOtherComputer))].map((id) => cluster.nodeName(id));
   });

@@ -36,7 +36,7 @@
 
 <div class="buttons">
   {#each actions as action (action)}
-    {@const label = LABELS[action][pending ? "busy" : "idle"]}
+    {const label = $derived(LABELS[action][pending ? "busy" : "idle"])}
     <Button
       small
       aria-label="{label} {service}"

@@ -46,14 +46,16 @@
     </thead>
     <tbody>
       {#each servicesOf(project) as [service, { image }] (service)}
-        {@const status = views.find((view) => view.name === service)?.status}
-        {@const kib = status?.memory_kib ?? null}
+        {const status = $derived(views.find((view) => view.name === service)?.status)}
+        {const kib = $derived(status?.memory_kib ?? null)}
         <tr>
           <th scope="row">
             <a
               href={agentHref(name, { tab: "logs", search: logPrefix(service) })}
-              title="Show the log of {service}">{service}</a
+              title="Show the log of {service}"
             >
+              {service}
+            </a>
           </th>
           <td class="wrap">
             {#if status}
@@ -66,9 +68,9 @@
           <td class="spare" title={image}><code>{image}</code></td>
           <td class="number spare">{status ? count(status.restarts) : "–"}</td>
           <td class="number spare">{kib === null ? "–" : bytes(kib * 1_024)}</td>
-          <td
-            >{#if status}<ServiceButtons {name} {service} phase={status.phase} />{/if}</td
-          >
+          <td>
+            {#if status}<ServiceButtons {name} {service} phase={status.phase} />{/if}
+          </td>
         </tr>
       {/each}
     </tbody>

@@ -22,7 +22,7 @@
 
 <div class="files">
   {#each files as file (file)}
-    {@const title = `Variables in ${file || ".env"}`}
+    {const title = $derived(`Variables in ${file || ".env"}`)}
     <section aria-label={title}>
       <h3>{title}</h3>
       {#each rows as row (row)}
@@ -42,9 +42,9 @@
             {:else}
               <TextField label={row.name} code bind:value={row.entry} />
             {/if}
-            <Button look="icon" aria-label="Remove {row.name}" onclick={() => remove(row)}
-              ><X /></Button
-            >
+            <Button look="icon" aria-label="Remove {row.name}" onclick={() => remove(row)}>
+              <X />
+            </Button>
           </div>
         {/if}
       {/each}
@@ -52,8 +52,9 @@
         <Button
           small
           onclick={() => rows.push({ file, name: "", value: null, entry: "", state: "new" })}
-          >Add a variable</Button
         >
+          Add a variable
+        </Button>
       </div>
     </section>
   {/each}

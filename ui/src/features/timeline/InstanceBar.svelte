@@ -66,8 +66,10 @@
     style:left="{bar.left - bar.roomBefore}px"
     style:top="{bar.top}px"
     style:width="{bar.roomBefore}px"
-    style:line-height="{bar.height}px">{instance.agent}</span
+    style:line-height="{bar.height}px"
   >
+    {instance.agent}
+  </span>
 {/if}
 
 <style>

@@ -96,14 +96,14 @@
     {:else if key === "restarts"}
       {count(instance.restarts.length)}
     {:else if key === "came"}
-      {@const from = instance.cameFrom}
+      {const from = $derived(instance.cameFrom)}
       <span class="clip quiet" title={from?.why}>
         {from === null ? "–" : `${nodeName(from.node)}${from.why === "" ? "" : `: ${from.why}`}`}
       </span>
     {:else}
-      <span class="clip quiet" title={instance.endDescription}
-        >{instance.until === null ? "running" : instance.endDescription}</span
-      >
+      <span class="clip quiet" title={instance.endDescription}>
+        {instance.until === null ? "running" : instance.endDescription}
+      </span>
     {/if}
   {/snippet}
 </DataGrid>

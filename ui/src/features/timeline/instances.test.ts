@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { EventRecord, EventKind } from "$lib/ipc/bindings";
@@ -220,7 +220,7 @@ test("drain follows a cordon, and uncordoning ends both", () => {
   ]);
 });
 
-test("bars of a row do not overlap, and hidden bars are counted", () => {
+test("bars of a row do not overlap, and hidden bars are counted", async () => {
   const instance = fc
     .record({ from: fc.nat(900), length: fc.nat(200), open: fc.boolean(), id: fc.uuid() })
     .map(({ from, length, open, id }): Instance => {
@@ -235,7 +235,7 @@ test("bars of a row do not overlap, and hidden bars are counted", () => {
       return { ...fixedFields, id, from, isStartKnown: true, until, restarts: [], cameFrom: null };
     });
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(instance), fc.integer({ min: 1, max: 6 }), (instances, maxRows) => {
       const lane = packLane("a", instances, 1_000, maxRows);
 

@@ -52,8 +52,10 @@
               <button
                 class="link"
                 aria-pressed={trace.trace === traces.selectedId}
-                onclick={() => traces.choose(trace.trace)}>{trace.name}</button
+                onclick={() => traces.choose(trace.trace)}
               >
+                {trace.name}
+              </button>
             </th>
             <td class="spare" title={trace.agent}>{trace.agent ?? "–"}</td>
             <td class="number">{ago(trace.start_us / 1_000, now())}</td>

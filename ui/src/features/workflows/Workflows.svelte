@@ -30,7 +30,7 @@
   {:else if workflows.list.length > 0}
     <ul>
       {#each workflows.list as row (row.name)}
-        {@const isChosen = row.name === workflows.selectedName}
+        {const isChosen = $derived(row.name === workflows.selectedName)}
         <WorkRow
           name={row.name}
           mark={workflowMark(row)}
@@ -45,8 +45,10 @@
                 keep="Keep workflow"
                 reason={row.owner === cluster.self?.id ? workerReason() : operatorReason()}
                 line={commandLineOf("workflow.cancel", row.name)}
-                onconfirm={() => workflows.cancel(row.name)}>Cancel…</Confirm
+                onconfirm={() => workflows.cancel(row.name)}
               >
+                Cancel…
+              </Confirm>
             {/if}
           {/snippet}
           <p class="quiet" title={formatDateTime(row.at)}>

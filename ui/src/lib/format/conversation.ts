@@ -97,7 +97,7 @@ function statementOf(
   const fields = parseFields(note.text);
   const { option, abstain, vote, confidence, price, decline, accept, proposal, answer } = fields;
   const { reason, terms, critique, demands, scores } = fields;
-  const say = (label: string, tone: Tone, text: unknown = reason) => ({
+  const say = (label: string, tone: Tone, text = reason) => ({
     label,
     tone,
     text: textOf(text),

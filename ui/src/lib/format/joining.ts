@@ -1,6 +1,6 @@
 // Formatting of join plans and archives.
 
-import type { Archive, JoinPlan, Listed, Replayed } from "$lib/ipc/bindings";
+import type { Archive, JoinPlan, Replayed } from "$lib/ipc/bindings";
 
 import { count, pluralize } from "./number";
 
@@ -34,7 +34,7 @@ const LINES = [
 /** Returns the non-empty lines of a plan. */
 export function planLines(plan: JoinPlan): PlanLine[] {
   return LINES.flatMap(([key, what, fate]) => {
-    const items: Listed = plan[key];
+    const items = plan[key];
     if (items.count === 0) return [];
     const ellipsis = items.count > items.names.length ? ", …" : "";
     const isCopied = plan.others > 0 && (key === "agents" || key === "secrets");

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { Frame } from "$lib/ipc/protocol";
@@ -34,8 +34,8 @@ const write = fc.tuple(
   fc.option(fc.integer({ min: 0, max: 9 }), { nil: null }),
 );
 
-test("lost, duplicated or reordered frames converge to the true rows", () => {
-  fc.assert(
+test("lost, duplicated or reordered frames converge to the true rows", async () => {
+  await fc.assert(
     fc.property(
       fc.array(write, { maxLength: 30 }),
       fc.array(fc.nat(30), { maxLength: 60 }),
@@ -64,8 +64,8 @@ test("lost, duplicated or reordered frames converge to the true rows", () => {
   );
 });
 
-test("frames in order need no second snapshot", () => {
-  fc.assert(
+test("frames in order need no second snapshot", async () => {
+  await fc.assert(
     fc.property(fc.array(write, { maxLength: 40 }), (writes) => {
       const { frames, truth: expectedRows } = framesFor(writes);
       let table: Table<Row> = emptyTable();
