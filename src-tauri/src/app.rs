@@ -58,7 +58,6 @@ pub(crate) fn run(arguments: &Arguments) -> tauri::Result<()> {
 }
 
 /// Configuration, panel, icons and permissions that the build embedded.
-#[expect(clippy::exit, reason = "the macro's code ends a process whose embedded parts are broken")]
 fn context() -> Context<Wry> {
     tauri::generate_context!()
 }

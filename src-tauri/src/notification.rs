@@ -41,11 +41,9 @@ mod linux {
         thread,
     };
 
+    use futures::StreamExt as _;
     use tauri::AppHandle;
-    use zbus::{
-        blocking::{Connection, Proxy},
-        zvariant::Value,
-    };
+    use zbus::{Connection, Proxy, Variant, block_on};
 
     use super::DesktopNotification;
     use crate::window;
@@ -70,8 +68,8 @@ mod linux {
         let icon = "covey-desktop";
         let timeout_ms = -1_i32;
         let actions = vec!["default", "Open"];
-        let hints = HashMap::<&str, Value<'_>>::new();
-        let reply = bus.call_method(
+        let hints = HashMap::<&str, Variant<'_>>::new();
+        let reply = block_on(bus.call_method(
             Some(SERVER),
             OBJECT,
             Some(SERVER),
@@ -86,7 +84,7 @@ mod linux {
                 hints,
                 timeout_ms,
             ),
-        )?;
+        ))?;
 
         // Remember where a click on this notification leads.
         let id: u32 = reply.body().deserialize()?;
@@ -101,11 +99,11 @@ mod linux {
 
     /// Connects to the session bus, and opens the panel at each click from then on.
     fn connect(app: &AppHandle) -> zbus::Result<Connection> {
-        let bus = Connection::session()?;
+        let bus = block_on(Connection::session())?;
         let app = app.clone();
         let listener_bus = bus.clone();
         thread::spawn(move || {
-            if let Err(error) = handle_clicks(&app, &listener_bus) {
+            if let Err(error) = block_on(handle_clicks(&app, &listener_bus)) {
                 tracing::debug!(%error, "cannot listen for clicks on notifications");
             }
         });
@@ -114,9 +112,10 @@ mod linux {
     }
 
     /// Opens the panel at the location of each clicked notification, until the app ends.
-    fn handle_clicks(app: &AppHandle, bus: &Connection) -> zbus::Result<()> {
-        let server = Proxy::new(bus, SERVER, OBJECT, SERVER)?;
-        for click in server.receive_signal("ActionInvoked")? {
+    async fn handle_clicks(app: &AppHandle, bus: &Connection) -> zbus::Result<()> {
+        let server = Proxy::new(bus, SERVER, OBJECT, SERVER).await?;
+        let mut clicks = server.receive_signal("ActionInvoked").await?;
+        while let Some(click) = clicks.next().await {
             let Ok((id, _action)) = click.body().deserialize::<(u32, String)>() else {
                 continue;
             };

@@ -13,22 +13,22 @@ pub(crate) fn is_shown(app: &AppHandle) -> bool {
 /// Returns `true` if a tray is registered on the session bus.
 #[cfg(target_os = "linux")]
 fn desktop_has_tray() -> bool {
-    let Ok(bus) = zbus::blocking::Connection::session() else {
-        return false;
-    };
+    let has_owner = zbus::block_on(async {
+        let bus = zbus::Connection::session().await?;
+        let reply = bus
+            .call_method(
+                Some("org.freedesktop.DBus"),
+                "/org/freedesktop/DBus",
+                Some("org.freedesktop.DBus"),
+                "NameHasOwner",
+                &"org.kde.StatusNotifierWatcher",
+            )
+            .await?;
 
-    let result = bus.call_method(
-        Some("org.freedesktop.DBus"),
-        "/org/freedesktop/DBus",
-        Some("org.freedesktop.DBus"),
-        "NameHasOwner",
-        &"org.kde.StatusNotifierWatcher",
-    );
+        reply.body().deserialize::<bool>()
+    });
 
-    match result {
-        Ok(reply) => reply.body().deserialize::<bool>().unwrap_or(false),
-        Err(_) => false,
-    }
+    has_owner.unwrap_or(false)
 }
 
 /// Systems other than Linux always have a tray.

@@ -69,12 +69,12 @@ fn inject_fault(round: u32, cluster: &mut Cluster, shared: &RoundState) -> &'sta
     let followers: Vec<usize> = (0..3).filter(|node| *node != leader).collect();
     match round % 5 {
         0 => {
-            for node in 0..3 {
-                shared.disconnect(node);
-                cluster.nodes[node].kill();
+            for (index, node) in cluster.nodes.iter_mut().enumerate() {
+                shared.disconnect(index);
+                node.kill();
             }
-            for node in 0..3 {
-                cluster.nodes[node].launch();
+            for node in &mut cluster.nodes {
+                node.launch();
             }
             for node in 0..3 {
                 cluster.nodes[node].await_endpoint();

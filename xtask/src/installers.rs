@@ -84,8 +84,13 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
         .read_messages()?;
     let programs = files::empty_folder(folder.join("static"))?;
 
-    let dependencies = places::target().join("debug/deps");
-    let mut flags = vec![format!("-Ldependency={}", dependencies.display())];
+    // Each library and each crate of macros has a folder of its own.
+    let mut flags: Vec<String> = messages
+        .split('"')
+        .filter(|text| text.ends_with(".rmeta") || text.ends_with(".so"))
+        .filter_map(|library| Path::new(library).parent())
+        .map(|folder| format!("-Ldependency={}", folder.display()))
+        .collect();
     for name in ["covey_cli", "covey_runner", "covey_vip"] {
         // Cargo reports the hashed file name only for the `.rmeta`; the `.rlib` has the same stem.
         let start = format!("/lib{name}-");

@@ -83,7 +83,6 @@ const NOTHING_TO_STOP: &str = "what do you want to stop? Use `covey stop NAME` f
      itself";
 
 /// Runs the command line of this process. A node that it starts serves the files of `panel`.
-#[must_use]
 pub fn main(panel: &'static [PanelFile]) -> ExitCode {
     covey_node::endpoints::http::install_panel(panel);
 

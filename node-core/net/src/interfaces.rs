@@ -295,6 +295,7 @@ mod tests {
             index: Some(index),
             oper_status,
             is_p2p: false,
+            mac_addr: None,
         }
     }
 

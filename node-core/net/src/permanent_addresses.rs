@@ -3,18 +3,21 @@
 use std::{io, net::IpAddr};
 
 use rtnetlink::{
-    packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload},
+    packet_core::{Emitable as _, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload},
     packet_route::{
         AddressFamily, RouteNetlinkMessage,
         address::{AddressAttribute, AddressHeaderFlags, AddressMessage},
     },
-    sys::{Socket, protocols::NETLINK_ROUTE},
+    sys::Socket,
 };
+
+/// Protocol number of the routing messages; see netlink(7).
+const NETLINK_ROUTE: i32 = 0;
 
 /// Returns `true` if this machine has the IPv4 address `ip` without a lifetime; see rtnetlink(7).
 pub(super) fn contains(ip: IpAddr) -> io::Result<bool> {
     let socket = Socket::new(NETLINK_ROUTE)?;
-    socket.send(&dump_request(), 0)?;
+    socket.send(&dump_request()?, 0)?;
 
     loop {
         let (datagram, _) = socket.recv_from_full()?;
@@ -38,16 +41,15 @@ pub(super) fn contains(ip: IpAddr) -> io::Result<bool> {
     }
 }
 
-fn dump_request() -> Vec<u8> {
+fn dump_request() -> io::Result<Vec<u8>> {
     let mut filter = AddressMessage::default();
     filter.header.family = AddressFamily::Inet;
     let mut request = NetlinkMessage::from(RouteNetlinkMessage::GetAddress(filter));
     request.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
-    request.finalize();
 
-    let mut bytes = vec![0; request.buffer_len()];
-    request.serialize(&mut bytes);
-    bytes
+    let mut bytes = Vec::new();
+    request.emit(&mut bytes).map_err(io::Error::other)?;
+    Ok(bytes)
 }
 
 #[cfg(test)]

@@ -336,6 +336,7 @@ mod tests {
             index: None,
             oper_status: IfOperStatus::Up,
             is_p2p: false,
+            mac_addr: None,
         }
     }
 

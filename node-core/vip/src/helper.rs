@@ -57,7 +57,6 @@ struct Arguments {
 }
 
 /// Runs `covey-address-helper`, and returns its exit code.
-#[must_use]
 pub fn helper_main() -> ExitCode {
     if env::args().any(|word| word == "--help" || word == "-h") {
         println!("{USAGE}");

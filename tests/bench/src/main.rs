@@ -3,11 +3,6 @@
 //! If the system permits, all nodes run in a separate network namespace. No packet then reaches a
 //! network card, and all traffic on loopback belongs to the nodes. A measurement that is not
 //! possible is omitted, with the reason on standard error.
-#![expect(
-    clippy::print_stdout,
-    clippy::print_stderr,
-    reason = "figures go to standard output, and diagnostics to standard error"
-)]
 
 mod area;
 mod backend;

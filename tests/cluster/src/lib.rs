@@ -31,11 +31,6 @@
 //! # Not here
 //!
 //! Building the `covey` program: `cargo build --workspace` places it beside the test executable.
-#![expect(
-    clippy::panic,
-    clippy::print_stderr,
-    reason = "a harness fails a test by panicking, and prints the reason to standard error"
-)]
 
 pub mod api;
 

@@ -201,9 +201,9 @@ impl Drop for RealServer {
 
 /// Installs the software unless the present script has done so, and returns the folder.
 fn install() -> io::Result<PathBuf> {
-    let test = std::env::current_exe()?;
-    // A test is `TARGET/PROFILE/deps/NAME`.
-    let target = test.ancestors().nth(3).unwrap_or_else(|| Path::new("."));
+    // The program is `TARGET/PROFILE/covey`.
+    let program = crate::executable();
+    let target = program.ancestors().nth(2).unwrap_or_else(|| Path::new("."));
     let lock = File::create(target.join("model-servers.lock"))?;
     lock.lock()?;
     let folder = target.join("model-servers");

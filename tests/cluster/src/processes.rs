@@ -77,8 +77,8 @@ pub(crate) fn spawn(lan: &Lan, host: u8, mut command: Command, folder: &Path) ->
 pub fn executable() -> PathBuf {
     let test = std::env::current_exe();
     let test = test.unwrap_or_else(|error| panic!("cannot find the test executable: {error}"));
-    // The benchmark is in the same folder, and a test in a subfolder.
-    let mut candidates = test.ancestors().take(2).map(|path| path.with_file_name("covey"));
+    // The benchmark is in the same folder, and a test below it, in `build/CRATE/HASH/out`.
+    let mut candidates = test.ancestors().take(5).map(|path| path.with_file_name("covey"));
     let covey = candidates.find(|path| path.is_file());
     covey.unwrap_or_else(|| {
         panic!("no covey was built beside {}; run `cargo build --workspace`", test.display())

@@ -3,13 +3,7 @@
 //! The tests of the extensions use this crate. The tests of `covey-node` cannot depend on a crate
 //! above it, so they include the modules by their paths.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::missing_panics_doc,
-    reason = "a panic fails the test"
-)]
+#![expect(clippy::missing_panics_doc, reason = "a panic fails the test")]
 
 pub mod corpus;
 mod person;

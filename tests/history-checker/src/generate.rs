@@ -302,7 +302,6 @@ impl Generator {
         Target::Offset(if self.chance(30) { 0 } else { self.below(self.computers) })
     }
 
-    #[expect(clippy::indexing_slicing, reason = "the index is below the length")]
     fn pick<T: Copy, const N: usize>(&mut self, choices: [T; N]) -> T {
         choices[self.below(N)]
     }

@@ -252,7 +252,6 @@ pub(crate) fn state_of(count: u64) -> AgentState {
 ///
 /// If the state holds no count.
 #[must_use]
-#[expect(clippy::panic, reason = "H1: the host of the simulator writes counts only")]
 pub fn count_of(state: &AgentState) -> u64 {
     let count = std::str::from_utf8(&state.0).ok().and_then(|text| text.parse().ok());
     count.unwrap_or_else(|| panic!("host: {state:?} is no count"))

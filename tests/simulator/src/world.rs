@@ -265,12 +265,10 @@ impl World {
 
     /// Machine number `index`.
     #[must_use]
-    #[expect(clippy::indexing_slicing, reason = "machines are numbered by the test that made them")]
     pub fn machine(&self, index: usize) -> &Machine {
         &self.machines[index]
     }
 
-    #[expect(clippy::indexing_slicing, reason = "machines are numbered by the test that made them")]
     pub(crate) fn machine_mut(&mut self, index: usize) -> &mut Machine {
         &mut self.machines[index]
     }

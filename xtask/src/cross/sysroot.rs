@@ -104,7 +104,7 @@ fn build(target: Target, sources: &Path, work: &Path, libraries: &Path) -> Resul
         .arg(work)
         .run()?;
 
-    let built = work.join(target.triple()).join("release/deps");
+    let built = work.join(target.triple()).join("release/build");
     create_whole(libraries, |folder| {
         let crates = [files::below(&built, ".rlib")?, files::below(&built, ".rmeta")?].concat();
         cmd("cp").args(&crates).arg(folder).read()?;

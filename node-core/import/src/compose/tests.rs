@@ -275,7 +275,7 @@ fn simplify(key: &str, value: &Value) -> Value {
         json!([port["target"], published, port["protocol"], port["host_ip"]])
     };
     let volume = |volume: &Value| {
-        let source = Some(&volume["source"]).filter(|_| volume["type"] == "bind");
+        let source = (volume["type"] == "bind").then_some(&volume["source"]);
         let source = source.map(|path| path.as_str().unwrap().trim_end_matches('/'));
         let target = volume["target"].as_str().unwrap().trim_end_matches('/');
         json!([source, target, volume["read_only"] == true])

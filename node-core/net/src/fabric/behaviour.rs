@@ -4,6 +4,8 @@
 //! publications to all of them. Kademlia finds a member's address, or the members that have some
 //! content. libp2p's `identify` protocol tells Kademlia where each member listens.
 
+#![expect(unreachable_code, reason = "the derive macro forwards events that can never occur")]
+
 use std::time::Duration;
 
 use libp2p::{

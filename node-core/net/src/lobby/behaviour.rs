@@ -3,6 +3,8 @@
 //! Anyone on the LAN may connect, so the swarm has tight limits and only two request-response
 //! protocols: one for the requests of nodes, and one for diagnostic checks.
 
+#![expect(unreachable_code, reason = "the derive macro forwards events that can never occur")]
+
 use libp2p::{
     Swarm,
     connection_limits::{self, ConnectionLimits},

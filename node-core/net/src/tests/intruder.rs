@@ -1,5 +1,7 @@
 //! Hostile non-members: the protocols that they reach, and the memory that they cost.
 
+#![expect(unreachable_code, reason = "the derive macro forwards events that can never occur")]
+
 use std::{
     sync::{
         Arc,

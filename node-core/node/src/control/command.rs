@@ -180,7 +180,6 @@ pub(super) async fn dispatch_for(
 }
 
 /// Serialises the reply of an execution.
-#[must_use]
 pub fn with_json_reply<T: Serialize + 'static>(
     execution: Execution<'_, T>,
 ) -> Execution<'_, Value> {

@@ -8,7 +8,7 @@ use std::{future::pending, time::Duration};
 
 use covey_os::timer::Ticker;
 use futures::StreamExt as _;
-use zbus::{Connection, Proxy, proxy::SignalStream, zvariant::OwnedFd};
+use zbus::{Connection, OwnedFd, Proxy, proxy::SignalStream};
 
 use super::transition;
 use crate::{

@@ -21,10 +21,14 @@ use nix::{
     },
 };
 use rtnetlink::{
-    AddressMessageBuilder, Handle, RouteMessageBuilder,
+    AddressMessageBuilder, Handle,
     packet_route::{
-        address::{AddressAttribute, AddressHeaderFlags, AddressMessage, CacheInfo},
-        route::{RouteAddress, RouteAttribute, RouteHeader, RouteMessage},
+        self,
+        address::{AddressAttribute, AddressHeaderFlags, AddressMessage},
+        route::{
+            RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteNextHop,
+            RouteNextHopAttribute,
+        },
     },
 };
 use rustix::{
@@ -203,26 +207,22 @@ impl Kernel {
 
     /// Carries out an effect of the claim on `ip`.
     pub(super) async fn apply(&self, ip: Ipv4Addr, effect: Effect) -> io::Result<()> {
-        let add = |index, lifetime: Duration| {
-            let mut lifetimes = CacheInfo::default();
-            lifetimes.ifa_valid = u32::try_from(lifetime.as_secs()).unwrap_or(1);
-            lifetimes.ifa_preferred = lifetimes.ifa_valid;
-
-            let mut request = self.netlink.address().add(index, ip.into(), 32);
-            *request.message_mut() = address_message(index, ip);
-            request
-                .message_mut()
-                .attributes
-                .push(AddressAttribute::CacheInfo(lifetimes));
-            request
+        let addresses = self.netlink.address();
+        let expiring = |index, lifetime: Duration| {
+            let seconds = u32::try_from(lifetime.as_secs()).unwrap_or(1);
+            host_address(index, ip).lifetimes(seconds, seconds).build()
         };
 
         let outcome = match effect {
             Effect::Send(index, packet) => return self.send(index, packet),
-            Effect::Raise(index, lifetime) => add(index, lifetime).execute().await,
-            Effect::Renew(index, lifetime) => add(index, lifetime).replace().execute().await,
+            Effect::Raise(index, lifetime) => {
+                addresses.add(expiring(index, lifetime)).execute().await
+            }
+            Effect::Renew(index, lifetime) => {
+                addresses.replace(expiring(index, lifetime)).execute().await
+            }
             Effect::Lower(index) if self.network.has_virtual(ip, index) => {
-                self.netlink.address().del(address_message(index, ip)).execute().await
+                addresses.del(host_address(index, ip).build()).execute().await
             }
             Effect::Lower(_) => Ok(()),
         };
@@ -232,7 +232,7 @@ impl Kernel {
     async fn read_network(&mut self) -> io::Result<Network> {
         let mut network = Network { interfaces: self.read_interfaces()?, ..Network::default() };
 
-        let mut addresses = self.netlink.address().get().execute();
+        let mut addresses = self.netlink.address().dump().execute();
         while let Some(AddressMessage { header, attributes, .. }) =
             addresses.try_next().await.map_err(io::Error::other)?
         {
@@ -249,8 +249,12 @@ impl Kernel {
             }
         }
 
-        let all_routes = RouteMessageBuilder::<Ipv4Addr>::new().build();
-        let mut routes = self.netlink.route().get(all_routes).execute();
+        let mut routes = self
+            .netlink
+            .route()
+            .dump()
+            .match_family(packet_route::AddressFamily::Inet)
+            .execute();
         while let Some(route) = routes.try_next().await.map_err(io::Error::other)? {
             network.gateways.extend(gateways_of(&route));
         }
@@ -283,41 +287,38 @@ impl Kernel {
 }
 
 /// Describes `ip` as a /32, which adds no route and so is not chosen as a source address.
-fn address_message(index: u32, ip: Ipv4Addr) -> AddressMessage {
-    let mut message = AddressMessageBuilder::<Ipv4Addr>::new()
-        .index(index)
+fn host_address(index: u32, ip: Ipv4Addr) -> AddressMessageBuilder<Ipv4Addr> {
+    AddressMessageBuilder::<Ipv4Addr>::new()
+        .ifindex(index)
         .address(ip, 32)
-        .build();
-    // The builder makes a /32 its own broadcast address.
-    message
-        .attributes
-        .retain(|attribute| !matches!(attribute, AddressAttribute::Broadcast(_)));
-    message
 }
 
 fn gateways_of(route: &RouteMessage) -> Vec<Gateway> {
-    let mut metric = 0;
+    let (mut metric, mut interface, mut gateway) = (0, None, None);
     let mut hops = Vec::new();
     for attribute in &route.attributes {
         match attribute {
             RouteAttribute::Priority(priority) => metric = *priority,
-            RouteAttribute::Oif(index) => hops.push((*index, &route.attributes)),
-            RouteAttribute::MultiPath(paths) => {
-                hops.extend(paths.iter().map(|path| (path.interface_index, &path.attributes)));
-            }
+            RouteAttribute::Oif(index) => interface = Some(*index),
+            RouteAttribute::Gateway(RouteAddress::Inet(ip)) => gateway = Some(*ip),
+            RouteAttribute::MultiPath(paths) => hops.extend(paths.iter().filter_map(hop_of)),
             _ => {}
         }
     }
+    hops.extend(interface.zip(gateway));
 
     let is_default = route.header.destination_prefix_length == 0
         && route.header.table == RouteHeader::RT_TABLE_MAIN;
-    let mut gateways = Vec::new();
-    for (index, attributes) in hops {
-        for attribute in attributes {
-            if let RouteAttribute::Gateway(RouteAddress::Inet(ip)) = *attribute {
-                gateways.push(Gateway { index, ip, default_metric: is_default.then_some(metric) });
-            }
-        }
-    }
-    gateways
+    let default_metric = is_default.then_some(metric);
+    hops.into_iter()
+        .map(|(index, ip)| Gateway { index, ip, default_metric })
+        .collect()
+}
+
+/// Returns the interface and the gateway of one path of a route; `None` if it has no gateway.
+fn hop_of(path: &RouteNextHop) -> Option<(u32, Ipv4Addr)> {
+    path.attributes.iter().find_map(|attribute| match attribute {
+        RouteNextHopAttribute::Gateway(RouteAddress::Inet(ip)) => Some((path.interface_index, *ip)),
+        _ => None,
+    })
 }

@@ -61,7 +61,10 @@ pub(super) fn serve(config: &Path, folder: &Path) -> io::Result<()> {
         let server = Server { config, list, leases, session: None };
 
         tokio::select! {
-            () = connection => Err(io::Error::other("the netlink socket has closed")),
+            outcome = connection => {
+                outcome.map_err(io::Error::other)?;
+                Err(io::Error::other("the netlink socket has closed"))
+            }
             outcome = server.run(listener) => outcome,
         }
     })

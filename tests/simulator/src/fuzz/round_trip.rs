@@ -58,7 +58,6 @@ pub fn text_round_trip<T: FromStr<Err: Debug> + Display>(bytes: &[u8]) {
 ///
 /// If the step failed.
 #[track_caller]
-#[expect(clippy::expect_used, reason = "a panic reports a finding to the fuzzer")]
 pub fn must<T, E: Debug>(result: Result<T, E>) -> T {
     result.expect("the step succeeds for every input")
 }

@@ -289,7 +289,6 @@ impl World {
             .any(|leader| is_up(leader) && is_linked(machine, leader) && has_majority(leader))
     }
 
-    #[expect(clippy::panic, reason = "a coordination command gets a coordination response")]
     fn apply_in_group(
         &mut self,
         actor: NodeId,

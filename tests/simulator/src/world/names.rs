@@ -50,7 +50,6 @@ impl World {
         self.after(delay, SimEvent::Group(GroupStep::NameProposal(machine, key.1, ticket)));
     }
 
-    #[expect(clippy::panic, reason = "a name command gets a name response")]
     pub(super) fn deliver_name_request(
         &mut self,
         key @ (machine, boot_count, ticket): ProposalKey,

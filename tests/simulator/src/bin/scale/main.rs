@@ -9,11 +9,6 @@
 //!
 //! The memory of a node is the heap that the joining node frees when it is killed. By then the node
 //! has received all state, and it shares no memory with other nodes.
-#![expect(
-    clippy::print_stdout,
-    clippy::print_stderr,
-    reason = "figures go to standard output, and progress to standard error"
-)]
 
 mod figures;
 mod scenario;
