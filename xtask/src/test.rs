@@ -330,7 +330,7 @@ fn panel(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     let folder = places::root().join("tests/panel");
     let mut jobs = Vec::new();
     for script in files::below(&folder, ".test.mjs")? {
-        let name = script.strip_prefix(&folder).unwrap_or(&script);
+        let name = script.trim_prefix(&folder);
         if name.ends_with(WINDOW_TEST) {
             continue;
         }

@@ -90,7 +90,7 @@ impl TreePath {
         }
 
         let rest = self.as_bytes().strip_prefix(folder.as_bytes())?;
-        Some(Self::from_bytes(rest.strip_prefix(&[SEPARATOR]).unwrap_or(rest)))
+        Some(Self::from_bytes(rest.trim_prefix(&[SEPARATOR])))
     }
 
     /// Returns the path of the folder with this file; the root for the root itself.

@@ -110,9 +110,7 @@ fn local_program(command: &[String], sent: &[PathBuf]) -> Option<PathBuf> {
         return None;
     }
 
-    let is_sent = sent
-        .iter()
-        .any(|path| program.starts_with(path.strip_prefix(".").unwrap_or(path)));
+    let is_sent = sent.iter().any(|path| program.starts_with(path.trim_prefix(".")));
     if is_sent { None } else { Some(program.to_owned()) }
 }
 

@@ -59,7 +59,7 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
     }
 
     // Everyday verbs work with and without `agent`, as in `covey agent stop` and `covey stop`.
-    let path = path.strip_prefix(&["agent"]).unwrap_or(&path).join(" ");
+    let path = path.trim_prefix(&["agent"]).join(" ");
 
     // The order may be wrong. The unknown word can be a verb before its noun (`get` in
     // `covey get jobs`), or a noun after its verb (`jobs` in `covey ls jobs`).
@@ -138,7 +138,7 @@ fn listed_tip(path: &str, unknown_word: &str) -> Option<String> {
 
 /// Finds the noun, a command with subcommands, that `word` names in the singular or the plural.
 fn find_noun<'a>(root: &'a Command, word: &str) -> Option<&'a Command> {
-    let names = [word, word.strip_suffix('s').unwrap_or(word)];
+    let names = [word, word.trim_suffix('s')];
     names
         .iter()
         .filter_map(|name| root.find_subcommand(name))

@@ -222,7 +222,7 @@ async fn kind_ids(
             continue;
         }
 
-        let type_name = kind.strip_suffix('.').unwrap_or(kind);
+        let type_name = kind.trim_suffix('.');
         sql.push(" OR name = ").push_bind(type_name.to_owned());
         if kind.contains('.') {
             // `/` follows `.` in ASCII, so the range contains every name with the prefix.

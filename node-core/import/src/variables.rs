@@ -109,7 +109,7 @@ impl Variables {
                 };
                 let (reference, after) = inner.split_at(end);
                 out.push_str(&self.expand_reference(reference)?);
-                rest = after.strip_prefix('}').unwrap_or(after);
+                rest = after.trim_prefix('}');
             } else {
                 // A `$` without a name stands for itself, as at the end of a regular expression.
                 let (name, after) = split_name(after);
@@ -202,7 +202,7 @@ impl Variables {
         while !rest.is_empty() {
             let (line, next_lines) = rest.split_once('\n').unwrap_or((rest, ""));
             let key = line.split(['=', ':']).next().unwrap_or(line);
-            let name = key.strip_prefix("export ").unwrap_or(key).trim();
+            let name = key.trim_prefix("export ").trim();
             let has_value = key.len() < line.len();
 
             if line.starts_with('#') {

@@ -211,7 +211,7 @@ fn normalize_literal(text: &str) -> Option<String> {
         return Some(text.to_ascii_lowercase());
     }
 
-    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    let unsigned = text.trim_prefix(['+', '-']);
     if !unsigned.starts_with(|c: char| c.is_ascii_digit() || c == '.') {
         return None;
     }

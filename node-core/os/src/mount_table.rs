@@ -87,7 +87,7 @@ impl MountTable {
         // If a subfolder of the share is mounted, the source may end with that subfolder already.
         let source = entry.source.trim_end_matches('/');
         let root = entry.root.trim_end_matches('/');
-        let share = source.strip_suffix(root).unwrap_or(source);
+        let share = source.trim_suffix(root);
 
         let relative_path = path.strip_prefix(&entry.point).ok()?.to_str()?;
         let address = format!("{share}{root}/{relative_path}");

@@ -236,7 +236,7 @@ pub fn inodes_of(process: i32) -> io::Result<Vec<u64>> {
 
 /// Parses `socket:[INODE]`, the link target of a descriptor that refers to a socket.
 fn parse_socket_inode(target: &str) -> Option<u64> {
-    target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+    target.strip_circumfix("socket:[", ']')?.parse().ok()
 }
 
 /// Opens a table, and reads its sockets as the iterator advances.

@@ -86,7 +86,7 @@ fn find(dir: &Path) -> Option<String> {
             return Some(format!(
                 "{} (process {id}) is writing to {}; let it finish, or close it",
                 name.trim(),
-                file.strip_prefix(dir).unwrap_or(&file).display()
+                file.trim_prefix(dir).display()
             ));
         }
     }

@@ -191,7 +191,7 @@ pub fn allow_command(addresses: &[Ipv4Addr]) -> String {
         .unwrap_or_default()
         .with_file_name("covey-address-helper");
     // `sudo` has its own search path, which on some systems lacks even `/usr/local/bin`.
-    let program = program.strip_prefix("/usr/bin").unwrap_or(&program).to_string_lossy();
+    let program = program.trim_prefix("/usr/bin").to_string_lossy();
     let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
 
     format!("sudo {} allow {} --user {}", quote(&program), addresses.join(" "), quote(&user_name()))

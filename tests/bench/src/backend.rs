@@ -7,7 +7,6 @@
 //! In the API of OpenAI, the model [`MODEL`] streams the same words in every chat.
 
 use std::{
-    convert::Infallible,
     future::pending,
     net::Ipv4Addr,
     sync::{
@@ -66,7 +65,7 @@ static CHAT_EVENTS: LazyLock<Vec<Bytes>> = LazyLock::new(|| {
     words.into_iter().chain(end).map(Bytes::from).collect()
 });
 
-type BackendResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
+type BackendResponse = Response<UnsyncBoxBody<Bytes, !>>;
 
 /// Serves a port of loopback until the process is killed.
 pub(crate) async fn serve(port: u16) -> Result<(), BenchError> {
@@ -137,7 +136,7 @@ fn bulk(length: usize) -> BackendResponse {
     let part = Bytes::from(vec![b'x'; PART_BYTES]);
     let parts = stream::repeat(part)
         .take(length / PART_BYTES)
-        .map(|part| Ok::<_, Infallible>(Frame::data(part)));
+        .map(|part| Ok::<_, !>(Frame::data(part)));
     let mut response = Response::new(StreamBody::new(parts).boxed_unsync());
     response.headers_mut().insert(CONTENT_LENGTH, length.into());
     response
@@ -147,7 +146,7 @@ fn bulk(length: usize) -> BackendResponse {
 fn chat() -> BackendResponse {
     let events = stream::iter(CHAT_EVENTS.iter().cloned()).then(|event| async {
         yield_now().await;
-        Ok::<_, Infallible>(Frame::data(event))
+        Ok::<_, !>(Frame::data(event))
     });
     let mut response = Response::new(StreamBody::new(events).boxed_unsync());
     response

@@ -57,8 +57,8 @@ fn opening_label(line: &str) -> Option<&str> {
 
 /// Path of a module: `a/b` for `a/b.rs` and for the root file `a/b/lib.rs`.
 fn module(path: &str) -> &str {
-    let module = path.strip_suffix(".rs").unwrap_or(path);
-    module.strip_suffix("/lib").unwrap_or(module)
+    let module = path.trim_suffix(".rs");
+    module.trim_suffix("/lib")
 }
 
 /// Labels that the head of a module defines: `S1` in `- **S1 Whole.** …`.

@@ -244,7 +244,7 @@ impl BackupFiles {
         };
 
         let path = Path::new(what.trim_start_matches('/'));
-        Some(path.strip_prefix(&self.path).unwrap_or(path).to_owned())
+        Some(path.trim_prefix(&self.path).to_owned())
     }
 
     fn top(&self) -> io::Result<Entry> {

@@ -3,7 +3,7 @@
 //! Besides the node, it opens the control endpoint that the panel and all other commands call.
 //! Those commands find the endpoint through the control file in the data folder.
 
-use std::{convert::Infallible, env};
+use std::env;
 
 use covey_node::{
     StartOptions,
@@ -86,7 +86,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
 }
 
 /// Tells systemd that the node is ready, if systemd waits for that (`sd_notify(3)`).
-async fn report_readiness() -> Infallible {
+async fn report_readiness() -> ! {
     #[cfg(target_os = "linux")]
     if let Ok(socket) = env::var("NOTIFY_SOCKET")
         && let Err(error) = notify_ready(&socket)

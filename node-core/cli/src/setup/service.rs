@@ -53,7 +53,7 @@ pub(super) fn is_profile_name(name: &str) -> bool {
 
 /// Returns the profile in a name from [`unit_name`]; `None` for other units.
 fn profile_of(unit: &str) -> Option<&str> {
-    let instance = unit.strip_prefix("covey@")?.strip_suffix(".service")?;
+    let instance = unit.strip_circumfix("covey@", ".service")?;
     Some(
         instance
             .split_once(':')

@@ -43,7 +43,7 @@ pub(super) fn add_imports(
 
         let module = module_sources(root, &name);
         for path in module.list().keys() {
-            let relative = path.strip_prefix(root).unwrap_or(path).to_string_lossy();
+            let relative = path.trim_prefix(root).to_string_lossy();
             let file =
                 read_file(path, format!("{prefix}{}", relative.replace('\\', "/")), sources)?;
 

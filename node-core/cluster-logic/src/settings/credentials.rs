@@ -123,7 +123,7 @@ fn format_reference(secret: &SecretName) -> String {
 
 /// Parses a reference to a secret with the scope `key`.
 fn parse_reference(text: &str, key: &str) -> Option<SecretName> {
-    let name = text.strip_prefix("${")?.strip_suffix('}')?;
+    let name = text.strip_circumfix("${", '}')?;
     let (scope, _) = name.rsplit_once('/')?;
     if scope != key {
         return None;

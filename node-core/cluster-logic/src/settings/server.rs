@@ -30,7 +30,7 @@ impl FromStr for ServerAddress {
             return Ok(Self::NONE);
         }
 
-        let origin = text.strip_suffix('/').unwrap_or(text);
+        let origin = text.trim_suffix('/');
         let (scheme, authority) = origin.split_once("://").ok_or(ServerAddressError)?;
         let (_, port) = host_and_port(authority).ok_or(ServerAddressError)?;
 

@@ -4,7 +4,7 @@
 //! they are dependencies, and are *filled* with values when the step begins. The submitter can sign
 //! only the template, so the node that runs a job verifies that the job was filled from it.
 
-use std::{collections::BTreeMap, convert::Infallible};
+use std::collections::BTreeMap;
 
 use covey_types::job::JobSpec;
 
@@ -72,7 +72,7 @@ pub(super) fn find(text: &str) -> Vec<String> {
     let mut references = Vec::new();
     let Ok(_unchanged) = replace(text, |reference| {
         references.push(reference.to_owned());
-        Ok::<_, Infallible>(None)
+        Ok::<_, !>(None)
     });
 
     references
@@ -135,7 +135,7 @@ fn is_text_filled_from(text: &str, template: &str, terms: &JobTerms) -> bool {
     }
 
     // The template becomes a pattern of literal pieces, with a gap for each permitted reference.
-    let Ok(pattern) = replace::<Infallible>(template, |reference| {
+    let Ok(pattern) = replace::<!>(template, |reference| {
         if terms.references.contains(root_name(reference)) {
             Ok(Some(GAP.to_string()))
         } else {
@@ -200,7 +200,7 @@ fn fill_text(
 
 /// Returns the reference if `text` consists of exactly one reference.
 fn sole_reference(text: &str) -> Option<&str> {
-    let inner = text.strip_prefix("${")?.strip_suffix('}')?;
+    let inner = text.strip_circumfix("${", '}')?;
     if is_reference(inner) { Some(inner) } else { None }
 }
 
@@ -256,7 +256,7 @@ pub fn shell_line(
     let Ok(line) = replace(line, |reference| {
         // Without a dot, the name may be a shell variable of the line itself.
         if !reference.contains('.') && !has_value(reference) {
-            return Ok::<_, Infallible>(None);
+            return Ok::<_, !>(None);
         }
 
         let name = format!("COVEY_VALUE_{}", variables.len() + 1);

@@ -152,7 +152,7 @@ impl ServiceReader<'_> {
         }
 
         for (replaced, _) in service.env.extract_if(.., |_, value| *value == entry.path) {
-            let variable = replaced.strip_suffix(FILE_SUFFIX).unwrap_or(&replaced).to_owned();
+            let variable = replaced.trim_suffix(FILE_SUFFIX).to_owned();
             let secret = SecretName::new(&format!("{scope}/{variable}"))
                 .map_err(|error| format!("{variable}: {error}"))?;
 

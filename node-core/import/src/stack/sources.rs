@@ -225,7 +225,7 @@ impl StackSources {
     /// Returns a path as people see it: relative to the folder if it is inside.
     #[must_use]
     pub fn label(&self, path: &Path) -> String {
-        path.strip_prefix(&self.folder).unwrap_or(path).display().to_string()
+        path.trim_prefix(&self.folder).display().to_string()
     }
 
     /// Returns the files, with the values that came from the user's shell written into `.env`. The

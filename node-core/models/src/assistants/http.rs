@@ -8,7 +8,7 @@
 //! MCP calls its protocol versions *revisions*. The *lifecycle* of a revision is either
 //! session-based, beginning with an `initialize` handshake, or stateless.
 
-use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use axum::{
     Extension, Router,
@@ -382,7 +382,7 @@ fn event_stream_response(
     });
     let events = stream::iter(first_message)
         .chain(later_messages)
-        .map(|message| Ok::<_, Infallible>(Event::default().data(message)));
+        .map(|message| Ok::<_, !>(Event::default().data(message)));
 
     let revocation = access.keys.clone().wait_for_revocation(access.key);
     let endpoint_closed = access.endpoint.closed();

@@ -6,7 +6,6 @@
 
 use std::{
     collections::VecDeque,
-    convert::Infallible,
     future::{Ready, ready},
     task::{Context, Poll},
 };
@@ -210,8 +209,8 @@ impl UpgradeInfo for Protocols {
 
 impl InboundUpgrade<Stream> for Protocols {
     type Output = (StreamKind, Stream);
-    type Error = Infallible;
-    type Future = Ready<Result<Self::Output, Infallible>>;
+    type Error = !;
+    type Future = Ready<Result<Self::Output, !>>;
 
     fn upgrade_inbound(self, stream: Stream, protocol: NamedProtocol) -> Self::Future {
         ready(Ok((protocol.kind, stream)))
@@ -220,8 +219,8 @@ impl InboundUpgrade<Stream> for Protocols {
 
 impl OutboundUpgrade<Stream> for Protocols {
     type Output = (StreamKind, Stream);
-    type Error = Infallible;
-    type Future = Ready<Result<Self::Output, Infallible>>;
+    type Error = !;
+    type Future = Ready<Result<Self::Output, !>>;
 
     fn upgrade_outbound(self, stream: Stream, protocol: NamedProtocol) -> Self::Future {
         ready(Ok((protocol.kind, stream)))

@@ -54,7 +54,7 @@ impl Beacon {
 
     /// Parses a beacon; `None` for any other datagram.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let rest = bytes.strip_prefix(&HEADER)?.strip_suffix(&QUESTION)?;
+        let rest = bytes.strip_circumfix(&HEADER, &QUESTION)?;
         let (fields, rest) = split_label(rest)?;
         let (first, rest) = split_label(rest)?;
         let (second, mut rest) = split_label(rest)?;

@@ -51,7 +51,7 @@ pub(crate) fn agent_of(host: &str) -> Option<&str> {
 /// does not end in `domain`.
 pub(super) fn strip_domain<'h>(host: &'h str, domain: &str) -> Option<&'h str> {
     let name = without_port(host);
-    let name = name.strip_suffix('.').unwrap_or(name);
+    let name = name.trim_suffix('.');
     let domain_start = name.len().checked_sub(domain.len())?;
     let (agent, suffix) = name.split_at_checked(domain_start)?;
     if agent.is_empty() || !suffix.eq_ignore_ascii_case(domain) {

@@ -5,7 +5,6 @@
 //! the throughput.
 
 use std::{
-    convert::Infallible,
     future::poll_fn,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     pin::pin,
@@ -163,7 +162,7 @@ pub(crate) async fn serve<F>(
                 if omits_body {
                     *response.body_mut() = Body::empty();
                 }
-                Ok::<_, Infallible>(response)
+                Ok::<_, !>(response)
             })
         });
 

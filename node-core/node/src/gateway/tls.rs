@@ -4,7 +4,6 @@
 //! the certificates and a `TlsSite`, which serves the node's own pages, such as the panel.
 
 use std::{
-    convert::Infallible,
     future::{pending, ready},
     io,
     net::SocketAddr,
@@ -149,7 +148,7 @@ async fn open(
     }
 
     let service = service_fn(move |request: Request<Incoming>| {
-        ready(Ok::<_, Infallible>(site.plain_response(request.uri().path())))
+        ready(Ok::<_, !>(site.plain_response(request.uri().path())))
     });
     let connection = http1::Builder::new()
         .keep_alive(false)

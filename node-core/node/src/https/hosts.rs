@@ -128,7 +128,7 @@ fn select(member: NodeId, agent_hosts: BTreeSet<String>, domains: &[String]) -> 
 
 /// Whether an authority for `domains` may sign the host name of an agent, which may be a wildcard.
 fn may_sign(host: &str, domains: &[String]) -> bool {
-    let name = host.strip_prefix("*.").unwrap_or(host);
+    let name = host.trim_prefix("*.");
     is_dns_name(name) && !is_reserved(host) && domains.iter().any(|domain| is_within(name, domain))
 }
 

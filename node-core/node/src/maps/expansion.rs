@@ -229,9 +229,9 @@ impl MapCommand {
 pub fn split_input(input: &[u8], separator: u8) -> Vec<OsString> {
     let mut arguments = Vec::new();
     for line in input.split_inclusive(|byte| *byte == separator) {
-        let mut argument = line.strip_suffix(&[separator]).unwrap_or(line);
+        let mut argument = line.trim_suffix(&[separator]);
         if separator == b'\n' {
-            argument = argument.strip_suffix(b"\r").unwrap_or(argument);
+            argument = argument.trim_suffix(b"\r");
         }
         arguments.push(os_string(argument.to_vec()));
     }

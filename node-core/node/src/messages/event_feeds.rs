@@ -219,7 +219,7 @@ fn selects_type(selector: &str, application_type: &str) -> bool {
         return false;
     }
 
-    let prefix = selector.strip_suffix('.').unwrap_or(selector);
+    let prefix = selector.trim_suffix('.');
     let Some(rest) = application_type.strip_prefix(prefix) else {
         return false;
     };

@@ -64,7 +64,7 @@ impl AgentSpec {
 
 /// Returns `true` for a tool name, optionally followed by `*`, without surrounding spaces.
 fn is_tool_pattern(pattern: &str) -> bool {
-    let name = pattern.strip_suffix('*').unwrap_or(pattern);
+    let name = pattern.trim_suffix('*');
     !pattern.is_empty() && !name.contains('*') && pattern.trim() == pattern
 }
 

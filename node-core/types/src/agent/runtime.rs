@@ -131,7 +131,7 @@ pub fn relative_program(command: &str) -> Option<&str> {
     if !command.contains('/') || is_absolute_path(command) {
         return None;
     }
-    Some(command.strip_prefix("./").unwrap_or(command))
+    Some(command.trim_prefix("./"))
 }
 
 /// Returns `true` for a path that is absolute on some system: `/srv` or `C:\Users`.

@@ -117,5 +117,5 @@ pub fn blocking<'a>(
 }
 
 fn without_default_tag(model: &str) -> &str {
-    model.strip_suffix(":latest").unwrap_or(model)
+    model.trim_suffix(":latest")
 }

@@ -77,7 +77,7 @@ pub fn changed_paths<T: PartialEq>(
     paths
         .into_iter()
         .filter(|path| before.get(*path) != after.get(*path))
-        .map(|path| path.strip_prefix(base).unwrap_or(path).display().to_string())
+        .map(|path| path.trim_prefix(base).display().to_string())
         .collect()
 }
 

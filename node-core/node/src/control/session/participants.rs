@@ -55,7 +55,7 @@ pub(super) fn resolve(
                 return Err(format!("`{MODEL}` needs the name of a model"));
             }
 
-            let label = model.strip_suffix(":latest").unwrap_or(model);
+            let label = model.trim_suffix(":latest");
             (format!("model/{}", slug(label)), ParticipantKind::Model { model: model.to_owned() })
         } else if let Some(person) = text.strip_prefix(PERSON) {
             let member = find_person(person, members)?;

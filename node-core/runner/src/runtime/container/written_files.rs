@@ -152,7 +152,7 @@ fn files_worth_saving(changes: &[PathChange], mounts: &[&str]) -> BTreeSet<PathB
     for change in changes {
         let path = change.path.as_path();
         if change.kind != DELETED && !folders.contains(path) && !is_temporary(path) {
-            files.insert(path.strip_prefix("/").unwrap_or(path).to_owned());
+            files.insert(path.trim_prefix("/").to_owned());
         }
     }
     files

@@ -44,7 +44,7 @@ impl<'a> ImageName<'a> {
             _ => (Self::DOCKER_HUB, repository),
         };
         if registry == Self::DOCKER_HUB {
-            path = path.strip_prefix("library/").unwrap_or(path);
+            path = path.trim_prefix("library/");
         }
 
         Self { repository, registry, path, tag, digest }

@@ -136,9 +136,10 @@ impl Project {
         let image = self.services.get(service).map(|it| ImageName::parse(&it.image).path);
         let program = image.and_then(|path| path.rsplit('/').next());
 
-        [Some(service), program].into_iter().flatten().any(|name| {
-            self.compose_name.as_deref() == Some(name.strip_suffix("-server").unwrap_or(name))
-        })
+        [Some(service), program]
+            .into_iter()
+            .flatten()
+            .any(|name| self.compose_name.as_deref() == Some(name.trim_suffix("-server")))
     }
 
     /// Returns `true` if devices can reach a service, at a port or through a reverse proxy.

@@ -122,7 +122,7 @@ impl SftpAddress {
         let (host, port) = split_port(server)?;
 
         // SFTP does not expand `~`, but a relative path starts in the home folder anyway.
-        let path = path.strip_prefix("~/").unwrap_or(path);
+        let path = path.trim_prefix("~/");
         if !is_word(user, "-_.@+") || path.is_empty() || path.starts_with('~') {
             return None;
         }
