@@ -38,7 +38,9 @@ use covey_cluster_logic::{
 };
 use covey_os::{clock, task::TaskSet};
 use covey_types::{ClusterId, DurationExt as _, Name, NodeId, event::EventRecord};
-use openraft::{Config, ServerState, SnapshotPolicy};
+use openraft::{
+    Config, Instant as _, ServerState, SnapshotPolicy, async_runtime::WatchReceiver as _,
+};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::watch, time::Instant};
 
@@ -54,13 +56,14 @@ use super::{
     disk::LogDisk,
     error::{ConsensusError, ProposeError},
     log::RaftLog,
-    network::{RECENT_ACK_WINDOW, RaftLinks},
+    network::RaftLinks,
     packet::{RaftRequest, RaftResponse},
     peer_client::{RaftCallError, RaftCalls, RaftTransport},
     proposal_numbers::{ProposalNumber, ProposalNumbers},
-    runtime,
-    state_machine::{LogEnd, StateMachine},
-    types::{Metrics, Raft, RaftGroupId, RaftId, ServerMetrics},
+    snapshot::IncomingSnapshot,
+    state_machine::{LogEnd, Raft, StateMachine},
+    timing::Timing,
+    types::{Metrics, RaftGroupId, RaftId, ServerMetrics, Watched},
     view::{GroupView, RaftMemberView, RaftRole},
 };
 
@@ -102,8 +105,11 @@ pub struct RaftGroup {
     pub(super) is_transferring: AtomicBool,
     /// Whether this node may start elections.
     pub(super) eligibility: Eligibility,
-    /// Current leader. A separate channel, because it changes seldom and has many subscribers.
-    leader: watch::Receiver<Option<RaftId>>,
+    /// Vote, leader and voters. A separate channel, because they change seldom and have many
+    /// subscribers.
+    role: watch::Receiver<ServerMetrics>,
+    /// Chunks of a snapshot that the leader is sending.
+    pub(super) incoming_snapshot: Mutex<IncomingSnapshot>,
     /// Raft clock, while this node leads.
     pub(super) clock: LeaderClock,
     /// Start and duration of each lease, as observed by this node.
@@ -140,11 +146,15 @@ impl QuorumView {
 
 impl RaftGroup {
     /// Interval of the leader's heartbeats: some 300 bytes to and from each member.
-    const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(150);
+    const HEARTBEAT_INTERVAL: Duration = Timing::USUAL_PAUSE;
     /// Timeout of a request for a vote.
     pub(super) const VOTE_TIMEOUT: Duration = Duration::from_millis(300);
-    /// Time after a leader's message in which openraft grants no vote.
+    /// Time after a leader's message in which a member grants no vote.
     pub(super) const LEADER_LEASE: Duration = Duration::from_millis(600);
+    /// Lease in openraft, too long to matter. It is a constant, and openraft's leader rejects
+    /// writes unless a majority acknowledged a message that it sent within this time, which a slow
+    /// network would never achieve. `LEADER_LEASE` and `ACK_TIMEOUT` apply instead.
+    const OPENRAFT_LEASE: Duration = Duration::from_mins(5);
     /// A leader without acknowledgements from a majority for this time rejects proposals: there may
     /// be a new leader.
     pub(super) const ACK_TIMEOUT: Duration = Duration::from_millis(1_500);
@@ -208,14 +218,12 @@ impl RaftGroup {
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
 
         let create = Raft::new(id, Arc::new(config), links, log.clone(), state.clone());
-        let raft = runtime::start(Box::pin(create))
+        let raft = Box::pin(create)
             .await
             .map_err(|error| ConsensusError::Raft(error.to_string()))?;
-        // Elections stay disabled until the reconciler finds a majority reachable.
-        raft.runtime_config().elect(false);
 
         let numbers = Arc::new(ProposalNumbers::new()?);
-        let leader = follow_leader(&calls.tasks, raft.server_metrics());
+        let role = follow_role(&calls.tasks, raft.server_metrics());
         let writes = ProposalBatcher::new(raft.clone(), membership.clone(), &calls);
         let reads = ReadIndexBatcher::new(raft.clone(), &calls);
         let group = Arc::new(Self {
@@ -234,7 +242,8 @@ impl RaftGroup {
             numbers,
             is_transferring: AtomicBool::new(false),
             eligibility: Eligibility::default(),
-            leader,
+            role,
+            incoming_snapshot: Mutex::default(),
             clock: LeaderClock::default(),
             leases: Mutex::default(),
             stewards: StewardHistory::default(),
@@ -243,7 +252,7 @@ impl RaftGroup {
 
         let reconciler = VoterReconciler::new(&group, thresholds).run();
         group.calls.tasks.spawn_critical("Raft voters", reconciler);
-        let elections = election::run(Arc::downgrade(&group), group.raft.server_metrics());
+        let elections = election::run(Arc::downgrade(&group), group.role.clone());
         group.calls.tasks.spawn_critical("Raft elections", elections);
         Ok(group)
     }
@@ -269,13 +278,17 @@ impl RaftGroup {
             // openraft uses the minimum as its vote timeout, and the maximum as its leader lease.
             // The election timer itself is in the module `election`.
             election_timeout_min: Self::VOTE_TIMEOUT.saturating_millis(),
-            election_timeout_max: Self::LEADER_LEASE.saturating_millis(),
+            election_timeout_max: Self::OPENRAFT_LEASE.saturating_millis(),
+            // Elections stay disabled until the reconciler finds a majority reachable.
+            enable_elect: false,
+            enable_leader_restore: Some(false),
+            // A follower that lost the end of its log is refilled.
+            allow_log_reversion: Some(true),
             install_snapshot_timeout: Self::SNAPSHOT_TIMEOUT.saturating_millis(),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(Self::ENTRIES_PER_SNAPSHOT),
             max_in_snapshot_log_to_keep: Self::ENTRIES_KEPT_AFTER_PURGE,
             // Limits an append, so that it fits into the network's largest message of 4 MiB.
             max_payload_entries: 16,
-            snapshot_max_chunk_size: 1024 * 1024,
             ..Config::default()
         }
     }
@@ -289,10 +302,15 @@ impl RaftGroup {
         self.disk.close().await;
     }
 
+    /// Returns the latest state that openraft has published.
+    pub(super) fn metrics(&self) -> Metrics {
+        self.raft.metrics().borrow_watched().clone()
+    }
+
     /// Returns `true` if Raft has stopped, because the disk failed. openraft learns of a failed
     /// append only with its next write, which may never come.
     pub(super) fn has_stopped(&self) -> bool {
-        self.disk.has_failed() || self.raft.metrics().borrow().running_state.is_err()
+        self.disk.has_failed() || self.raft.metrics().borrow_watched().running_state.is_err()
     }
 
     /// Returns `true` if this node was admitted, knows the leader, and has applied its whole log.
@@ -385,9 +403,10 @@ impl RaftGroup {
         let deadline = Instant::now() + self.scale_timeout(timeout);
         // Once a leader may have received the entry, a failure leaves the outcome unknown.
         let mut was_forwarded = false;
+        let mut was_appended_here = false;
         loop {
             let remaining = deadline.saturating_duration_since(Instant::now());
-            let metrics = self.raft.metrics().borrow().clone();
+            let metrics = self.metrics();
             let mut readiness = self.check_quorum(&metrics);
             if readiness.is_ok() && remaining.is_zero() {
                 readiness = Err(ProposeError::NoLeader);
@@ -397,10 +416,18 @@ impl RaftGroup {
             }
 
             match leader_of(&metrics) {
+                // Only a later leader can tell what became of the entry.
+                Some((id, _)) if id == self.id && was_appended_here => {
+                    return Err(ProposeError::Unknown);
+                }
                 Some((id, _)) if id == self.id => {
                     self.authorise(self.me, &entry)?;
                     match self.append_as_leader(entry.clone(), remaining).await {
                         Err(ProposeError::NoLeader) => {}
+                        Err(ProposeError::Unknown) => {
+                            was_forwarded = true;
+                            was_appended_here = true;
+                        }
                         result => return result,
                     }
                 }
@@ -442,13 +469,13 @@ impl RaftGroup {
             .calls
             .request(leader_node, Some(leader_id), request, call_timeout);
 
-        let mut leader = self.leader.clone();
+        let mut role = self.role.clone();
         tokio::select! {
             biased;
             response = call => response,
             // A deposed leader may never respond, so we stop waiting and let the caller retry. The
             // proposal number keeps the retry from being applied a second time.
-            _ = leader.wait_for(|leader| *leader != Some(leader_id)) => {
+            _ = role.wait_for(|role| role.current_leader != Some(leader_id)) => {
                 Err(RaftCallError::TimedOut)
             }
         }
@@ -486,7 +513,7 @@ impl RaftGroup {
         let deadline = Instant::now() + self.scale_timeout(timeout);
         loop {
             let remaining = deadline.saturating_duration_since(Instant::now());
-            let metrics = self.raft.metrics().borrow().clone();
+            let metrics = self.metrics();
             self.check_quorum(&metrics)?;
             if remaining.is_zero() {
                 return Err(ProposeError::NoLeader);
@@ -604,7 +631,7 @@ impl RaftGroup {
     /// Returns the members that vote, reachable or not.
     #[must_use]
     pub fn voting_members(&self) -> BTreeSet<NodeId> {
-        let config = Arc::clone(&self.raft.metrics().borrow().membership_config);
+        let config = self.metrics().membership_config;
         let members = config.membership();
         members
             .voter_ids()
@@ -618,7 +645,7 @@ impl RaftGroup {
     /// [`ProposeError::NoQuorum`]. That includes a leader whose voters are up but do not respond.
     #[must_use]
     pub fn voters(&self) -> Voters {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         let quorum = self.quorum(&metrics);
         match self.check_quorum(&metrics) {
             Ok(()) => Voters { have: quorum.have, need: quorum.need },
@@ -630,7 +657,7 @@ impl RaftGroup {
     /// Raft group as this node sees it.
     #[must_use]
     pub fn view(&self) -> GroupView {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         let quorum = self.quorum(&metrics);
         let members = metrics.membership_config.membership();
 
@@ -669,7 +696,7 @@ impl RaftGroup {
             return Err(ProposeError::NoLeader);
         }
 
-        let term = self.raft.metrics().borrow().current_term;
+        let term = self.raft.metrics().borrow_watched().current_term;
         entry.set_clock(self.clock.now(term, self.state.clock()));
 
         // After a timeout, the entry may still be committed.
@@ -707,13 +734,7 @@ impl RaftGroup {
 
     /// Returns `true` if no majority has acknowledged this leader for too long.
     fn lacks_acks(&self, metrics: &Metrics) -> bool {
-        let Some(silence_ms) = metrics.millis_since_quorum_ack else {
-            return false;
-        };
-
-        // The last real contact may be up to `RECENT_ACK_WINDOW` older than openraft believes.
-        let limit = self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW);
-        u128::from(silence_ms) > limit.as_millis()
+        ack_age(metrics) > self.ack_timeout()
     }
 
     /// Returns `true` if the node of a member is up, and has not reported a new Raft id.
@@ -771,25 +792,44 @@ impl fmt::Debug for RaftGroup {
     }
 }
 
-/// Publishes the current leader for as long as Raft runs.
-fn follow_leader(
+/// Publishes the vote, the leader and the voters for as long as Raft runs.
+fn follow_role(
     tasks: &TaskSet,
-    mut metrics: watch::Receiver<ServerMetrics>,
-) -> watch::Receiver<Option<RaftId>> {
-    let (sender, leader) = watch::channel(metrics.borrow_and_update().current_leader);
+    mut metrics: Watched<ServerMetrics>,
+) -> watch::Receiver<ServerMetrics> {
+    // Each message of the leader changes the time of the last contact, and would end every rest.
+    let read = |metrics: &mut Watched<ServerMetrics>| ServerMetrics {
+        last_leader_contact: None,
+        ..metrics.borrow_and_update().clone()
+    };
+    let (sender, role) = watch::channel(read(&mut metrics));
 
-    tasks.spawn_critical("Raft leader", async move {
+    tasks.spawn_critical("Raft role", async move {
         while metrics.changed().await.is_ok() {
-            let new_leader = metrics.borrow_and_update().current_leader;
-            sender.send_if_modified(|leader| {
-                let is_changed = *leader != new_leader;
-                *leader = new_leader;
+            let new_role = read(&mut metrics);
+            sender.send_if_modified(|role| {
+                let is_changed = *role != new_role;
+                *role = new_role;
                 is_changed
             });
         }
     });
 
-    leader
+    role
+}
+
+/// Returns `true` if this member is the only voter.
+fn votes_alone(metrics: &Metrics) -> bool {
+    metrics.membership_config.voter_ids().eq([metrics.id])
+}
+
+/// Returns the age of this leader's latest message that a majority has acknowledged; zero if there
+/// is none, or if it needs none.
+fn ack_age(metrics: &Metrics) -> Duration {
+    match metrics.last_quorum_acked {
+        Some(sent_at) if !votes_alone(metrics) => sent_at.elapsed(),
+        _ => Duration::ZERO,
+    }
 }
 
 /// Returns the role in which the member `id` is shown.

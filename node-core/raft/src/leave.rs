@@ -3,15 +3,14 @@
 //! The node first hands its vote to a *spare*: a member that is no voter, but has an up-to-date
 //! log. *Fixed* (stationary) computers are preferred to *portable* ones, such as laptops.
 //!
-//! A leader then hands over its leadership too. openraft 0.9 lacks the leadership transfer of
-//! Ongaro's dissertation (2014, section 3.10), so we emulate it. The leader rejects proposals and
-//! stops its heartbeats. Once its lease has run out, it asks the voter with the longest log to
+//! A leader then hands over its leadership too (Ongaro, 2014, section 3.10). It rejects proposals
+//! and stops its heartbeats. Once its lease has run out, it asks the voter with the longest log to
 //! start an election.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
 use covey_types::NodeId;
-use openraft::ChangeMembers;
+use openraft::{ChangeMembers, async_runtime::WatchReceiver as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{
@@ -41,7 +40,7 @@ impl RaftGroup {
             !membership.electorate().is_disjoint(&membership.alive)
         };
 
-        if has_successor || voters(&self.raft.metrics().borrow()).len() > 1 {
+        if has_successor || voters(&self.metrics()).len() > 1 {
             self.leave(limit).await;
         }
     }
@@ -51,7 +50,7 @@ impl RaftGroup {
     pub async fn leave(&self, limit: Duration) {
         let deadline = Instant::now() + limit;
         while Instant::now() < deadline {
-            let metrics = self.raft.metrics().borrow().clone();
+            let metrics = self.metrics();
             let is_voter = voters(&metrics).contains(&self.id);
             // Without a majority, a transfer is impossible, and waiting is useless.
             if metrics.running_state.is_err() || !is_voter || !self.quorum(&metrics).is_reached() {
@@ -98,7 +97,7 @@ impl RaftGroup {
     /// other voters still form a majority. If even the new set has no reachable majority, its
     /// unreachable members lose their vote too.
     async fn transfer_vote(&self, leaver: RaftId, limit: Duration) -> bool {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         let old_voters = voters(&metrics);
         if !old_voters.contains(&leaver) {
             return true;
@@ -174,7 +173,7 @@ impl RaftGroup {
 
     /// As the leader, removes the vote of the leaving member `from`.
     pub(super) async fn remove_leaving_voter(&self, from: NodeId) -> RaftResponse {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         if metrics.current_leader != Some(self.id) {
             return RaftResponse::NotLeader;
         }
@@ -193,7 +192,7 @@ impl RaftGroup {
 
     /// Transfers the leadership to another voter, if one is reachable.
     async fn step_down(&self, deadline: Instant) {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         let voter_ids = voters(&metrics);
         let Some(successor) =
             self.best_successor(&metrics, |id| voter_ids.contains(&id) && id != self.id)
@@ -211,7 +210,7 @@ impl RaftGroup {
         sleep(Self::LEADER_LEASE + Self::POLL_INTERVAL).await;
 
         while Instant::now() < deadline {
-            let leader = self.raft.metrics().borrow().current_leader;
+            let leader = self.raft.metrics().borrow_watched().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
                 tracing::info!(leader = ?node, "leadership was transferred");
                 break;

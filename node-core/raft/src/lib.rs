@@ -53,6 +53,7 @@ mod recovery;
 mod replication;
 mod runtime;
 mod server;
+mod snapshot;
 mod state_machine;
 #[cfg(test)]
 mod tests;

@@ -8,14 +8,14 @@ use std::{collections::BTreeMap, fmt::Debug, io, ops::RangeBounds, sync::Arc};
 
 use covey_types::wire;
 use openraft::{
-    ErrorSubject, ErrorVerb, LogState, RaftLogReader, StorageIOError,
-    storage::{LogFlushed, RaftLogStorage},
+    LogIdOptionExt as _, LogState, RaftLogReader,
+    storage::{IOFlushed, RaftLogStorage},
 };
 use parking_lot::Mutex;
 
 use super::{
     disk::{LoadedLog, LogDisk, LogWrite},
-    types::{LogEntry, LogId, RaftId, StorageError, Types, Vote},
+    types::{LogEntry, LogId, RaftId, Types, Vote},
 };
 
 /// Maximum size in bytes of one append message, unless a single entry is longer. Heartbeats have to
@@ -126,41 +126,33 @@ impl CachedEntries {
 /// Makes a node that was the leader before a restart win a new election first.
 ///
 /// In openraft, a *committed* vote for oneself means "I am the leader", so we clear that flag.
-/// Otherwise openraft would continue the old term without knowing the commit index. It would assume
-/// that only the term's first entry is committed, and serve reads that miss acknowledged writes.
+/// The old term must not continue: followers may have entries of it that this disk lost, and the
+/// commit index is unknown. Seeing the flag, openraft would start an election at once, even without
+/// a reachable majority (invariant G4 in the crate docs).
 fn end_stale_leadership(vote: Vote, id: RaftId) -> Vote {
     let was_leader = vote.committed && vote.leader_id.node_id == id;
     Vote { committed: vote.committed && !was_leader, ..vote }
 }
 
-/// Converts an error of the disk for openraft.
-pub(super) fn storage_error(subject: ErrorSubject<RaftId>, error: &io::Error) -> StorageError {
-    StorageIOError::new(subject, ErrorVerb::Write, openraft::AnyError::new(error)).into()
-}
-
-/// Encodes a value of openraft.
-#[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
-pub(super) fn encode<T: serde::Serialize>(
-    subject: ErrorSubject<RaftId>,
-    value: &T,
-) -> Result<Vec<u8>, StorageError> {
-    wire::to_bytes(value).map_err(|error| storage_error(subject, &io::Error::other(error)))
+/// Encodes a value for the store.
+pub(super) fn encode<T: serde::Serialize>(value: &T) -> io::Result<Vec<u8>> {
+    wire::to_bytes(value).map_err(io::Error::other)
 }
 
 impl RaftLogReader<Types> for RaftLog {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + Send>(
         &mut self,
         range: R,
-    ) -> Result<Vec<LogEntry>, StorageError> {
+    ) -> io::Result<Vec<LogEntry>> {
         Ok(self.cache.lock().copy_range(range))
     }
 
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        Ok(self.cache.lock().vote)
+    }
+
     /// Returns at least one entry, and further ones up to [`MAX_APPEND_BYTES`].
-    async fn limited_get_log_entries(
-        &mut self,
-        start: u64,
-        end: u64,
-    ) -> Result<Vec<LogEntry>, StorageError> {
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<LogEntry>> {
         let cache = self.cache.lock();
         let mut entries = Vec::new();
         let mut bytes = 0;
@@ -180,7 +172,7 @@ impl RaftLogReader<Types> for RaftLog {
 impl RaftLogStorage<Types> for RaftLog {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError> {
+    async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
         let cache = self.cache.lock();
         Ok(LogState { last_purged_log_id: cache.purged, last_log_id: cache.last_log_id() })
     }
@@ -189,30 +181,19 @@ impl RaftLogStorage<Types> for RaftLog {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
-        let write = LogWrite::Meta(LogDisk::VOTE, encode(ErrorSubject::Vote, vote)?);
-        self.disk
-            .write_durable(vec![write])
-            .await
-            .map_err(|error| storage_error(ErrorSubject::Vote, &error))?;
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        let write = LogWrite::Meta(LogDisk::VOTE, encode(vote)?);
+        self.disk.write_durable(vec![write]).await?;
 
         self.cache.lock().vote = Some(*vote);
         Ok(())
-    }
-
-    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        Ok(self.cache.lock().vote)
     }
 
     /// Tells openraft that the entries are flushed as soon as they are queued, so that leader and
     /// followers write in parallel (Ongaro, 2014, section 10.2.1). This is safe because we wait for
     /// the disk ourselves before we acknowledge or apply an entry: see
     /// [`LogDisk::wait_for_appends`].
-    async fn append<I>(
-        &mut self,
-        entries: I,
-        callback: LogFlushed<Types>,
-    ) -> Result<(), StorageError>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> io::Result<()>
     where
         I: IntoIterator<Item = LogEntry> + Send,
         I::IntoIter: Send,
@@ -222,30 +203,24 @@ impl RaftLogStorage<Types> for RaftLog {
         for entry in entries {
             let index = entry.log_id.index;
             is_from_leader |= entry.log_id.leader_id.node_id == self.id;
-            let bytes = encode(ErrorSubject::Log(entry.log_id), &entry)?;
+            let bytes = encode(&entry)?;
             self.cache.lock().insert(entry, bytes.len());
             writes.push(LogWrite::Entry(index, bytes));
         }
 
-        callback.log_io_completed(self.disk.append(writes, is_from_leader).await);
+        self.disk.append(writes, is_from_leader).await?;
+        callback.io_completed(Ok(()));
         Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.cache.lock().truncate(log_id.index);
-
-        self.disk
-            .write_durable(vec![LogWrite::Truncate(log_id.index)])
-            .await
-            .map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
+    async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
+        let from = last.next_index();
+        self.cache.lock().truncate(from);
+        self.disk.write_durable(vec![LogWrite::Truncate(from)]).await
     }
 
-    async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         self.cache.lock().purge(log_id);
-
-        self.disk
-            .purge(log_id)
-            .await
-            .map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
+        self.disk.purge(log_id).await
     }
 }

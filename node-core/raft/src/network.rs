@@ -5,22 +5,28 @@
 
 use std::{io, sync::Arc, time::Duration};
 
+use futures::{
+    Stream, StreamExt as _,
+    future::{BoxFuture, ready},
+    stream::{self, BoxStream},
+};
 use openraft::{
-    error::{InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, Unreachable},
-    network::{Backoff, RPCOption, RaftNetwork, RaftNetworkFactory},
+    errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
+    network::{Backoff, RPCOption, RaftNetworkFactory, v2::RaftNetworkV2},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest,
-        InstallSnapshotResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, VoteRequest,
+        VoteResponse,
     },
 };
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     disk::LogDisk,
-    packet::{RaftRequest, RaftResponse},
+    packet::{AppendResponse, RaftRequest, RaftResponse, RemoteError},
     peer_client::{RaftCallError, RaftCalls},
     replication::ReplicationStream,
-    types::{RaftId, RaftNode, Types},
+    snapshot::chunk_at,
+    types::{RaftId, RaftNode, Snapshot, Types, Vote},
 };
 
 /// How long openraft waits before it retries an unreachable member. Shorter than a heartbeat.
@@ -28,11 +34,10 @@ const BACKOFF: Duration = Duration::from_millis(100);
 
 /// A member that acknowledged an append within this time gets a new commit index as a one-way
 /// message, without a response.
-///
-/// We report such a message to openraft as acknowledged, although it may never arrive. The leader's
-/// last real contact can therefore be up to this much older than openraft believes.
-/// `RaftGroup::lacks_acks` shortens its timeout by this time to make up for that.
 pub(super) const RECENT_ACK_WINDOW: Duration = Duration::from_millis(100);
+
+/// Number of times that a chunk is sent without a response, before its snapshot starts over.
+const CHUNK_ATTEMPTS: u32 = 5;
 
 /// Creates links to members.
 #[derive(Clone, Debug)]
@@ -50,13 +55,14 @@ pub(super) struct RaftPeer {
     target: RaftId,
     /// Node on which the member runs.
     peer: RaftNode,
-    /// Time of the last append request that the member acknowledged.
+    /// Time of the last append request of the current stream that the member acknowledged.
     last_ack: Option<Instant>,
     /// Tracks which commit index the member knows, and sends the one-way messages.
     stream: ReplicationStream,
 }
 
-type RpcError<E> = RPCError<RaftId, RaftNode, E>;
+type RpcError = RPCError<Types>;
+type AppendOutcome = Result<AppendResult<Types>, RpcError>;
 
 impl RaftNetworkFactory<Types> for RaftLinks {
     type Network = RaftPeer;
@@ -70,13 +76,13 @@ impl RaftNetworkFactory<Types> for RaftLinks {
 }
 
 impl RaftPeer {
-    async fn request<E: std::error::Error>(
+    async fn request(
         &self,
         request: RaftRequest,
-        option: &RPCOption,
-    ) -> Result<RaftResponse, RpcError<E>> {
+        limit: Duration,
+    ) -> Result<RaftResponse, RpcError> {
         self.calls
-            .request(self.peer.node(), Some(self.target), request, option.hard_ttl())
+            .request(self.peer.node(), Some(self.target), request, limit)
             .await
             .map_err(rpc_error)
     }
@@ -91,30 +97,101 @@ impl RaftPeer {
         }
     }
 
-    #[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
-    fn append_result(
-        &self,
-        response: RaftResponse,
-    ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        let RaftResponse::Append(result) = response else {
-            return Err(unexpected_response());
-        };
-        self.wrap_remote_error(result)
+    /// Sends an append of a stream. Returns `None` if it went as a one-way message.
+    ///
+    /// openraft must not be told that such a message was acknowledged: it takes every
+    /// acknowledgement as proof of its leadership, and answers linearizable reads with it.
+    pub(super) async fn send_append(
+        &mut self,
+        rpc: AppendEntriesRequest<Types>,
+    ) -> Option<AppendOutcome> {
+        if let Err(error) = self.wait_for_commit(&rpc).await {
+            return Some(Err(error));
+        }
+
+        let acked_recently = self
+            .last_ack
+            .is_some_and(|acked_at| acked_at.elapsed() < RECENT_ACK_WINDOW);
+        if !rpc.entries.is_empty() {
+            self.stream.on_entries();
+        } else if acked_recently && self.stream.is_newer_commit(rpc.leader_commit) {
+            // Only the commit index is new, so a one-way message saves the round trip.
+            self.stream.send_commit(rpc);
+            return None;
+        }
+
+        Some(self.request_append(rpc).await)
     }
 
-    #[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
-    fn wrap_remote_error<T, E: std::error::Error>(
+    /// Followers may have an entry on disk before this leader does. The commit index is announced
+    /// only after the entry is durable here too.
+    async fn wait_for_commit(&self, rpc: &AppendEntriesRequest<Types>) -> Result<(), RpcError> {
+        let Some(commit) = rpc.leader_commit else { return Ok(()) };
+        self.wait_until_durable(commit.index)
+            .await
+            .map_err(|error| RPCError::Network(NetworkError::new(&error)))
+    }
+
+    /// Sends an append, and waits for the response as long as the measured round trips require.
+    async fn request_append(&mut self, rpc: AppendEntriesRequest<Types>) -> AppendOutcome {
+        let (previous, last, commit) = (rpc.prev_log_id, rpc.last_log_id(), rpc.leader_commit);
+        let sent_at = Instant::now();
+        let response = self.request(RaftRequest::Append(rpc), Duration::ZERO).await?;
+
+        match (response, previous) {
+            (RaftResponse::Append(Ok(AppendResponse::Success)), _) => {
+                self.last_ack = Some(sent_at);
+                self.stream.on_acknowledged(commit);
+                Ok(Ok(last))
+            }
+            (RaftResponse::Append(Ok(AppendResponse::Conflict)), Some(log_id)) => {
+                Ok(Err(AppendError::Conflict { log_id, hint: None }))
+            }
+            (RaftResponse::Append(Ok(AppendResponse::HigherVote(vote))), _) => {
+                Ok(Err(AppendError::HigherVote(vote)))
+            }
+            (RaftResponse::Append(Err(_)), _) => Err(member_stopped()),
+            _ => Err(unexpected_response()),
+        }
+    }
+
+    /// Sends a snapshot chunk by chunk, each with the timeout `limit`.
+    async fn send_snapshot(
         &self,
-        result: Result<T, E>,
-    ) -> Result<T, RpcError<E>> {
-        result.map_err(|error| {
-            RPCError::RemoteError(RemoteError::new_with_node(self.target, self.peer, error))
-        })
+        vote: Vote,
+        snapshot: &Snapshot,
+        limit: Duration,
+    ) -> Result<SnapshotResponse<Types>, RpcError> {
+        let mut offset = 0;
+        let mut failures = 0;
+        loop {
+            let (chunk, next_offset) = chunk_at(vote, snapshot, offset);
+            let is_last = chunk.done;
+
+            match self.request(RaftRequest::Install(chunk), limit).await {
+                Ok(RaftResponse::Install(Ok(response))) if is_last || response.vote > vote => {
+                    return Ok(response);
+                }
+                Ok(RaftResponse::Install(Ok(_))) => (offset, failures) = (next_offset, 0),
+                Ok(RaftResponse::Install(Err(RemoteError::Fatal(_)))) => {
+                    return Err(member_stopped());
+                }
+                // After an error, openraft starts the snapshot over.
+                Ok(_) => return Err(unexpected_response()),
+                Err(error) => {
+                    failures += 1;
+                    if failures == CHUNK_ATTEMPTS {
+                        return Err(error);
+                    }
+                    sleep(BACKOFF).await;
+                }
+            }
+        }
     }
 }
 
-/// Converts a failed call for openraft, which backs off only from an unreachable member.
-fn rpc_error<E: std::error::Error>(error: RaftCallError) -> RpcError<E> {
+/// Converts a failed call for openraft, which backs off at once only from an unreachable member.
+fn rpc_error(error: RaftCallError) -> RpcError {
     match error {
         RaftCallError::NotConnected | RaftCallError::Elsewhere => {
             RPCError::Unreachable(Unreachable::new(&error))
@@ -123,74 +200,78 @@ fn rpc_error<E: std::error::Error>(error: RaftCallError) -> RpcError<E> {
     }
 }
 
-/// Error for a response that does not match its request.
-fn unexpected_response<E: std::error::Error>() -> RpcError<E> {
-    let error = io::Error::other("the response does not match the request");
-    RPCError::Network(NetworkError::new(&error))
+/// Error for a member on which Raft has stopped.
+fn member_stopped() -> RpcError {
+    RPCError::Unreachable(Unreachable::from_string("Raft has stopped on the member"))
 }
 
-impl RaftNetwork<Types> for RaftPeer {
+/// Error for a response that does not match its request.
+fn unexpected_response() -> RpcError {
+    RPCError::Network(NetworkError::from_string("the response does not match the request"))
+}
+
+impl RaftNetworkV2<Types> for RaftPeer {
+    type SnapshotData = Vec<u8>;
+
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<Types>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        if let Some(commit) = rpc.leader_commit {
-            // Followers may have an entry on disk before this leader does. The commit index is
-            // announced only after the entry is durable here too.
-            self.wait_until_durable(commit.index)
-                .await
-                .map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
-        }
-
-        let commit = rpc.leader_commit;
-        let acked_recently = self
-            .last_ack
-            .is_some_and(|acked_at| acked_at.elapsed() < RECENT_ACK_WINDOW);
-        if !rpc.entries.is_empty() {
-            self.stream.on_entries();
-        } else if acked_recently && self.stream.is_newer_commit(commit) {
-            // Only the commit index is new, so a one-way message saves the round trip.
-            self.stream.send_commit(rpc);
-            return Ok(AppendEntriesResponse::Success);
-        }
-
-        let sent_at = Instant::now();
-        let response = self.request(RaftRequest::Append(rpc), &option).await?;
-        if matches!(response, RaftResponse::Append(Ok(AppendEntriesResponse::Success))) {
-            self.last_ack = Some(sent_at);
-            self.stream.on_acknowledged(commit);
-        }
-
-        self.append_result(response)
+        _: RPCOption,
+    ) -> AppendOutcome {
+        self.wait_for_commit(&rpc).await?;
+        self.request_append(rpc).await
     }
 
-    async fn install_snapshot(
-        &mut self,
-        rpc: InstallSnapshotRequest<Types>,
-        option: RPCOption,
-    ) -> Result<InstallSnapshotResponse<RaftId>, RpcError<RaftError<RaftId, InstallSnapshotError>>>
+    /// Sends the appends one after the other, until one fails.
+    fn stream_append<'s, S>(
+        &'s mut self,
+        appends: S,
+        _: RPCOption,
+    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendOutcome>, RpcError>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
-        let response = self.request(RaftRequest::Install(rpc), &option).await?;
-        let RaftResponse::Install(result) = response else {
-            return Err(unexpected_response());
-        };
-        self.wrap_remote_error(result)
+        // A heartbeat or a probe is a stream of one append, which needs its response.
+        self.last_ack = None;
+
+        let outcomes = stream::unfold(Some((self, appends)), |state| async move {
+            let (link, mut appends) = state?;
+            loop {
+                if let Some(outcome) = link.send_append(appends.next().await?).await {
+                    let next = matches!(outcome, Ok(Ok(_))).then_some((link, appends));
+                    return Some((outcome, next));
+                }
+            }
+        });
+        Box::pin(ready(Ok(outcomes.boxed())))
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: Snapshot,
+        cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
+        option: RPCOption,
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        tokio::select! {
+            biased;
+            closed = cancel => Err(closed.into()),
+            response = self.send_snapshot(vote, &snapshot, option.hard_ttl()) => Ok(response?),
+        }
     }
 
     async fn vote(
         &mut self,
-        rpc: VoteRequest<RaftId>,
+        rpc: VoteRequest<Types>,
         option: RPCOption,
-    ) -> Result<VoteResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        let response = self.request(RaftRequest::Vote(rpc), &option).await?;
-        let RaftResponse::Vote(result) = response else {
-            return Err(unexpected_response());
-        };
-        self.wrap_remote_error(result)
+    ) -> Result<VoteResponse<Types>, RpcError> {
+        match self.request(RaftRequest::Vote(rpc), option.hard_ttl()).await? {
+            RaftResponse::Vote(response) => response.map_err(|_stopped| member_stopped()),
+            _ => Err(unexpected_response()),
+        }
     }
 
-    fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(BACKOFF))
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(BACKOFF)))
     }
 }

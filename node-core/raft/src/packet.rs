@@ -8,17 +8,15 @@ use bytes::Bytes;
 use covey_cluster_logic::cluster_state::{ApplyResponse, ProposalEntry};
 use covey_types::wire;
 use openraft::{
-    error::{InstallSnapshotError, RaftError},
-    raft::{
-        AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest,
-        InstallSnapshotResponse, VoteRequest, VoteResponse,
-    },
+    errors,
+    raft::{AppendEntriesRequest, SnapshotResponse, VoteRequest, VoteResponse},
 };
 use serde::{Deserialize, Serialize};
 
 use super::{
     error::ProposeError,
-    types::{RaftGroupId, RaftId, Types},
+    snapshot::{ChunkError, SnapshotChunk},
+    types::{LogId, RaftGroupId, RaftId, Types, Vote},
 };
 
 /// Version of the encoding.
@@ -48,8 +46,8 @@ pub(super) enum RaftPacket {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum RaftRequest {
     Append(AppendEntriesRequest<Types>),
-    Vote(VoteRequest<RaftId>),
-    Install(InstallSnapshotRequest<Types>),
+    Vote(VoteRequest<Types>),
+    Install(SnapshotChunk),
     /// Asks for the Raft id, the end of the log, and whether the Raft group was founded.
     Identify,
     /// Asks the leader to apply a proposal.
@@ -81,9 +79,9 @@ impl RaftRequest {
 /// Response to a [`RaftRequest`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum RaftResponse {
-    Append(Result<AppendEntriesResponse<RaftId>, RaftError<RaftId>>),
-    Vote(Result<VoteResponse<RaftId>, RaftError<RaftId>>),
-    Install(Result<InstallSnapshotResponse<RaftId>, RaftError<RaftId, InstallSnapshotError>>),
+    Append(Result<AppendResponse, RemoteError>),
+    Vote(Result<VoteResponse<Types>, RemoteError>),
+    Install(Result<SnapshotResponse<Types>, RemoteError<ChunkError>>),
     /// Response to `RaftRequest::Identify`.
     Identity {
         id: RaftId,
@@ -107,6 +105,60 @@ pub(super) enum RaftResponse {
     PreVote {
         is_granted: bool,
     },
+}
+
+/// Response of a follower to an append.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum AppendResponse {
+    /// The follower has the log up to the end of the request on its disk.
+    Success,
+    /// Never sent: a follower takes all entries or none. It holds the place of its number.
+    PartialSuccess(Option<LogId>),
+    /// The follower lacks the entry that precedes those of the request.
+    Conflict,
+    /// The follower has seen a later leader or candidate.
+    HigherVote(Vote),
+}
+
+/// Reason why a member did not execute a request of Raft. openraft's own errors do not travel,
+/// because their encoding changes between its versions.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum RemoteError<E = NoRefusal> {
+    /// The request is wrong; the member goes on.
+    Refused(E),
+    /// Raft has stopped on the member.
+    Fatal(Fatal),
+}
+
+/// Refusal of a request that cannot be refused.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum NoRefusal {}
+
+/// Reason why Raft has stopped on a member. The details are in that member's own log.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Fatal {
+    StorageError {},
+    Panicked,
+    Stopped,
+}
+
+impl<E> From<errors::Fatal<Types>> for RemoteError<E> {
+    fn from(fatal: errors::Fatal<Types>) -> Self {
+        Self::Fatal(match fatal {
+            errors::Fatal::StorageError(_) => Fatal::StorageError {},
+            errors::Fatal::Panicked => Fatal::Panicked,
+            errors::Fatal::Stopped => Fatal::Stopped,
+        })
+    }
+}
+
+impl From<errors::RaftError<Types>> for RemoteError {
+    fn from(error: errors::RaftError<Types>) -> Self {
+        match error {
+            errors::RaftError::APIError(never) => match never {},
+            errors::RaftError::Fatal(fatal) => fatal.into(),
+        }
+    }
 }
 
 impl RaftPacket {

@@ -8,7 +8,6 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,
-    sync::Arc,
     time::Duration,
 };
 
@@ -23,7 +22,7 @@ use super::{
     error::ConsensusError,
     group::RaftGroup,
     packet::{RaftRequest, RaftResponse},
-    types::{LogId, ProposalBatch, RaftNode, SnapshotMeta, Vote},
+    types::{LogId, ProposalBatch, RaftNode, SnapshotMeta, Vote, leader_id},
 };
 
 /// Data that a forced recovery on this node would keep, and may lose.
@@ -73,7 +72,7 @@ impl RaftGroup {
     /// Returns `true` if so many voters were removed from the cluster that no majority can return.
     #[must_use]
     pub fn needs_recovery(&self) -> bool {
-        let config = Arc::clone(&self.raft.metrics().borrow().membership_config);
+        let config = self.metrics().membership_config;
         let group = config.membership();
         let cluster = self.membership.borrow();
         if group.get_node(&self.id).is_none() {
@@ -97,7 +96,7 @@ impl RaftGroup {
     ///
     /// See [`RecoveryError`]; not [`RecoveryError::Store`].
     pub async fn recovery(&self) -> Result<RecoveryPreview, RecoveryError> {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         let quorum = self.quorum(&metrics);
         let members = metrics.membership_config.membership();
 
@@ -183,7 +182,7 @@ impl RaftGroup {
         let (mut state, _unconfirmed) = self.latest_state();
         state.begin_generation();
         let (term, index) = self.log.last();
-        let last = LogId::new(openraft::CommittedLeaderId::new(term, self.id), index);
+        let last = LogId::new(leader_id(term, self.id), index);
         write_generation(path, self.me, &state, last).await?;
 
         Ok(state.revision())
@@ -196,7 +195,7 @@ pub(super) async fn create_empty_generation(path: &Path, me: NodeId) -> Result<(
     let mut state = ClusterState::default();
     state.begin_generation();
     let (term, leader, index) = (0, 0, 0);
-    let first = LogId::new(openraft::CommittedLeaderId::new(term, leader), index);
+    let first = LogId::new(leader_id(term, leader), index);
     write_generation(path, me, &state, first).await
 }
 
@@ -211,11 +210,11 @@ async fn write_generation(
 
     let nodes = BTreeMap::from([(loaded.id, RaftNode::from(me))]);
     let voters = BTreeSet::from([loaded.id]);
-    let membership = Membership::new(vec![voters], nodes);
+    let membership = Membership::new(vec![voters], nodes)
+        .map_err(|error| ConsensusError::Raft(error.to_string()))?;
     let meta = SnapshotMeta {
         last_log_id: Some(last),
         last_membership: openraft::StoredMembership::new(Some(last), membership),
-        snapshot_id: format!("recovered-{}", last.index),
     };
 
     // The new store looks like a store whose whole log was purged after a snapshot.

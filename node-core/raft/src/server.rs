@@ -9,14 +9,17 @@ use std::sync::Arc;
 
 use covey_cluster_logic::cluster_state::{ApplyResponse, ProposalEntry};
 use covey_types::NodeId;
-use openraft::{ErrorSubject, error::RaftError, raft::AppendEntriesRequest};
+use openraft::{
+    async_runtime::WatchReceiver as _,
+    raft::{AppendEntriesRequest, AppendError, SnapshotResponse},
+};
 
 use super::{
     error::ProposeError,
     group::RaftGroup,
-    log::storage_error,
-    packet::{RaftPacket, RaftRequest, RaftResponse},
-    types::{RaftId, Types, Vote},
+    packet::{AppendResponse, Fatal, RaftPacket, RaftRequest, RaftResponse, RemoteError},
+    snapshot::{ChunkError, SnapshotChunk},
+    types::{Types, Vote},
 };
 
 impl RaftGroup {
@@ -80,10 +83,10 @@ impl RaftGroup {
         match request {
             RaftRequest::Append(rpc) => {
                 self.on_leader_message(from, rpc.vote);
-                RaftResponse::Append(self.once_durable(self.raft.append_entries(rpc).await).await)
+                RaftResponse::Append(self.append(rpc).await)
             }
             RaftRequest::Vote(rpc) => {
-                let response = self.raft.vote(rpc).await;
+                let response = self.vote(rpc).await;
                 if response.as_ref().is_ok_and(|response| response.vote_granted) {
                     // Give the candidate a full election timeout before competing with it.
                     self.calls.timing().reset_silence();
@@ -96,9 +99,7 @@ impl RaftGroup {
             }
             RaftRequest::Install(rpc) => {
                 self.on_leader_message(from, rpc.vote);
-                RaftResponse::Install(
-                    self.once_durable(self.raft.install_snapshot(rpc).await).await,
-                )
+                RaftResponse::Install(self.receive_chunk(rpc).await)
             }
 
             RaftRequest::Identify => {
@@ -132,24 +133,51 @@ impl RaftGroup {
     fn on_leader_message(&self, from: NodeId, vote: Vote) {
         let timing = self.calls.timing();
         timing.record_leader(from, vote);
-        if vote >= self.raft.metrics().borrow().vote {
+        if vote >= self.raft.metrics().borrow_watched().vote {
             timing.reset_silence();
         }
     }
 
+    /// Appends the entries of a leader.
+    async fn append(
+        &self,
+        rpc: AppendEntriesRequest<Types>,
+    ) -> Result<AppendResponse, RemoteError> {
+        let response = match self.raft.append_entries(rpc).await? {
+            Ok(_) => AppendResponse::Success,
+            Err(AppendError::Conflict { .. }) => AppendResponse::Conflict,
+            Err(AppendError::HigherVote(vote)) => AppendResponse::HigherVote(vote),
+        };
+        self.once_durable(response).await
+    }
+
+    /// Takes a chunk of a leader's snapshot, and installs the snapshot with its last chunk.
+    async fn receive_chunk(
+        &self,
+        chunk: SnapshotChunk,
+    ) -> Result<SnapshotResponse<Types>, RemoteError<ChunkError>> {
+        let leader = chunk.vote;
+        let vote = self.raft.with_raft_state(|state| *state.vote_ref()).await?;
+        // A deposed leader must not disturb the transfer of its successor.
+        if leader < vote {
+            return Ok(SnapshotResponse::new(vote));
+        }
+
+        let received = self.incoming_snapshot.lock().receive(chunk);
+        let Some(snapshot) = received.map_err(RemoteError::Refused)? else {
+            return Ok(SnapshotResponse::new(vote));
+        };
+        let response = self.raft.install_full_snapshot(leader, snapshot).await?;
+        self.once_durable(response).await
+    }
+
     /// Holds back a response to the leader until the log is synced to this disk. That includes the
     /// response to a snapshot, which openraft skips if the log in memory has its entries.
-    async fn once_durable<T, E>(
-        &self,
-        response: Result<T, RaftError<RaftId, E>>,
-    ) -> Result<T, RaftError<RaftId, E>> {
-        let response = response?;
-        self.disk
-            .wait_for_appends()
-            .await
-            .map_err(|error| RaftError::Fatal(storage_error(ErrorSubject::Logs, &error).into()))?;
-
-        Ok(response)
+    async fn once_durable<T, E>(&self, response: T) -> Result<T, RemoteError<E>> {
+        match self.disk.wait_for_appends().await {
+            Ok(()) => Ok(response),
+            Err(_) => Err(RemoteError::Fatal(Fatal::StorageError {})),
+        }
     }
 
     /// Checks and submits a proposal that the member `from` forwarded for its user.
@@ -161,7 +189,7 @@ impl RaftGroup {
         self.authorise(from, &entry)?;
         self.check_reporter(&entry).await?;
 
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         self.check_quorum(&metrics)?;
         self.append_as_leader(entry, self.ack_timeout() * 2).await
     }

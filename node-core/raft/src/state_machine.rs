@@ -6,12 +6,14 @@
 //! before the restart, so the node must not start work based on it (invariant G8 in the crate
 //! docs).
 
-use std::{io::Cursor, sync::Arc};
+use std::{io, sync::Arc};
 
 use covey_cluster_logic::cluster_state::{ClusterState, StatePart};
 use covey_types::wire;
+use futures::{Stream, TryStreamExt as _};
 use openraft::{
-    EntryPayload, ErrorSubject, RaftSnapshotBuilder, StorageIOError, storage::RaftStateMachine,
+    EntryPayload, RaftSnapshotBuilder,
+    storage::{EntryResponder, RaftStateMachine},
 };
 use parking_lot::RwLock;
 use tokio::sync::{Mutex, watch};
@@ -19,12 +21,15 @@ use tokio::sync::{Mutex, watch};
 use super::{
     clock::IdleTime,
     disk::{LoadedLog, LogDisk, SnapshotOrigin},
-    log::{encode, storage_error},
+    log::encode,
     types::{
-        AppliedResults, LogEntry, LogId, Membership, ProposalBatch, RaftId, RaftNode, Snapshot,
-        SnapshotMeta, StorageError, Types,
+        AppliedResults, LogEntry, LogId, Membership, ProposalBatch, RaftId, Snapshot, SnapshotMeta,
+        Types,
     },
 };
+
+/// Handle of openraft, which runs this state machine.
+pub(super) type Raft = openraft::Raft<Types, StateMachine>;
 
 /// Cluster state of one group; clones share it.
 #[derive(Clone, Debug)]
@@ -275,14 +280,10 @@ impl StateMachine {
         meta: SnapshotMeta,
         bytes: Vec<u8>,
         origin: SnapshotOrigin,
-    ) -> Result<(), StorageError> {
-        let subject = || ErrorSubject::Snapshot(Some(meta.signature()));
+    ) -> io::Result<()> {
         let snapshot = (meta.clone(), bytes);
-        let encoded = encode(subject(), &snapshot)?;
-        self.disk
-            .write_snapshot(meta.last_log_id, encoded, origin)
-            .await
-            .map_err(|error| storage_error(subject(), &error))?;
+        let encoded = encode(&snapshot)?;
+        self.disk.write_snapshot(meta.last_log_id, encoded, origin).await?;
 
         self.machine.write().snapshot = Some(snapshot);
         Ok(())
@@ -296,32 +297,30 @@ fn send_if_changed(sender: &watch::Sender<u64>, value: u64) {
 
 impl RaftStateMachine<Types> for StateMachine {
     type SnapshotBuilder = Self;
+    type SnapshotData = Vec<u8>;
 
-    async fn applied_state(
-        &mut self,
-    ) -> Result<(Option<LogId>, openraft::StoredMembership<RaftId, RaftNode>), StorageError> {
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, Membership)> {
         let machine = self.machine.read();
         Ok((machine.applied, machine.membership.clone()))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<AppliedResults>, StorageError>
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
-        I: IntoIterator<Item = LogEntry> + Send,
-        I::IntoIter: Send,
+        S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + Send,
     {
+        let entries: Vec<_> = entries.try_collect().await?;
+
         // The majority that committed these entries may include this node, whose sync may still be
         // pending. No entry is applied before it is durable here.
-        self.disk
-            .wait_for_appends()
-            .await
-            .map_err(|error| storage_error(ErrorSubject::Logs, &error))?;
+        self.disk.wait_for_appends().await?;
 
         let mut machine = self.machine.write();
         let old_clock = machine.state.clock();
         let mut results = Vec::new();
         let mut changed_parts = Vec::new();
-        for entry in entries {
-            results.push(machine.apply(entry, &mut changed_parts));
+        for (entry, responder) in entries {
+            let outcomes = machine.apply(entry, &mut changed_parts);
+            results.extend(responder.map(|responder| (responder, outcomes)));
         }
 
         if machine.state.clock() > old_clock {
@@ -339,27 +338,20 @@ impl RaftStateMachine<Types> for StateMachine {
         }
         drop(machine);
 
+        // A caller that has its outcome must find its change in the state, and in the revision.
         self.notify(&changed_parts);
-        Ok(results)
+        for (responder, outcomes) in results {
+            responder.send(outcomes);
+        }
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
         self.clone()
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<Cursor<Vec<u8>>>, StorageError> {
-        Ok(Box::default())
-    }
-
-    async fn install_snapshot(
-        &mut self,
-        meta: &SnapshotMeta,
-        snapshot: Box<Cursor<Vec<u8>>>,
-    ) -> Result<(), StorageError> {
-        let bytes = snapshot.into_inner();
-        let state = wire::from_bytes(&bytes).map_err(|error| {
-            StorageIOError::read_snapshot(Some(meta.signature()), openraft::AnyError::new(&error))
-        })?;
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, bytes: Vec<u8>) -> io::Result<()> {
+        let state = wire::from_bytes(&bytes).map_err(io::Error::other)?;
 
         let _turn = self.snapshot_turn.lock().await;
         self.store_snapshot(meta.clone(), bytes, SnapshotOrigin::Received)
@@ -378,17 +370,19 @@ impl RaftStateMachine<Types> for StateMachine {
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, StorageError> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
         let machine = self.machine.read();
-        Ok(machine.snapshot.as_ref().map(|(meta, bytes)| Snapshot {
-            meta: meta.clone(),
-            snapshot: Box::new(Cursor::new(bytes.clone())),
-        }))
+        Ok(machine
+            .snapshot
+            .as_ref()
+            .map(|(meta, bytes)| Snapshot { meta: meta.clone(), snapshot: bytes.clone() }))
     }
 }
 
 impl RaftSnapshotBuilder<Types> for StateMachine {
-    async fn build_snapshot(&mut self) -> Result<Snapshot, StorageError> {
+    type SnapshotData = Vec<u8>;
+
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let _turn = self.snapshot_turn.lock().await;
         let (meta, bytes) = {
             let machine = self.machine.read();
@@ -396,22 +390,19 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
             if let Some((meta, bytes)) = &machine.snapshot
                 && meta.last_log_id == machine.applied
             {
-                let snapshot = Box::new(Cursor::new(bytes.clone()));
-                return Ok(Snapshot { meta: meta.clone(), snapshot });
+                return Ok(Snapshot { meta: meta.clone(), snapshot: bytes.clone() });
             }
 
-            let bytes = encode(ErrorSubject::StateMachine, &machine.state)?;
-            let (term, index) = machine.applied.map_or((0, 0), |id| (id.leader_id.term, id.index));
+            let bytes = encode(&machine.state)?;
             let meta = SnapshotMeta {
                 last_log_id: machine.applied,
                 last_membership: machine.membership.clone(),
-                snapshot_id: format!("{term}-{index}"),
             };
             (meta, bytes)
         };
 
         self.store_snapshot(meta.clone(), bytes.clone(), SnapshotOrigin::Built)
             .await?;
-        Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })
+        Ok(Snapshot { meta, snapshot: bytes })
     }
 }

@@ -13,7 +13,7 @@ mod overlay;
 mod recovery;
 mod replay;
 mod roles;
-mod sim;
+pub(crate) mod sim;
 mod storage;
 mod store_faults;
 mod trust;
@@ -356,6 +356,33 @@ async fn node_that_was_away_for_long_gets_a_snapshot() {
         site.counter_value(stopped_node) == 7_000
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_member_gets_a_large_snapshot_in_chunks() {
+    let mut site = Site::new();
+    site.start(0, 1).await;
+    for number in 0..40 {
+        let variable = name(&format!("long-{number}"));
+        let value = "x".repeat(64_000);
+        let write = CoordinationCommand::Write { variable, value, expected: None };
+        site.execute(0, write).await.unwrap();
+    }
+    site.add(0, 1).await.unwrap();
+    let last = site.group(0).applied();
+    site.group(0).raft.trigger().snapshot().await.unwrap();
+    site.wait_until("the snapshot is built", |site| site.group(0).metrics().snapshot.is_some())
+        .await;
+    site.group(0).raft.trigger().purge_log(last).await.unwrap();
+    site.wait_until("the log is purged", |site| site.group(0).metrics().purged.is_some())
+        .await;
+
+    site.start(1, 2).await;
+
+    site.wait_until("the node has the whole state", |site| site.counter_value(1) == 1)
+        .await;
+    let largest_message = site.switch.largest.load(Ordering::Relaxed);
+    assert!((1_000_000..1_100_000).contains(&largest_message), "{largest_message} bytes");
 }
 
 /// A node that lost its store returns as a learner under a new id, and then votes again.
@@ -774,7 +801,7 @@ impl Site {
         let limit = Duration::from_secs(10);
         let deadline = Instant::now() + TEST_TIMEOUT;
         let may_retry = || {
-            let metrics = group.raft.metrics().borrow().clone();
+            let metrics = group.metrics();
             group.quorum(&metrics).is_reached() && Instant::now() < deadline
         };
         let response = loop {

@@ -61,9 +61,9 @@ impl Peak {
 }
 
 impl Timing {
-    /// Pause between two heartbeats on a fast network: openraft sends one per tick, and waits for
-    /// the response before it sends the next.
-    const USUAL_PAUSE: Duration = Duration::from_millis(225);
+    /// Pause between two heartbeats on a fast network. openraft waits for the response before it
+    /// sends the next.
+    pub(super) const USUAL_PAUSE: Duration = Duration::from_millis(225);
     /// Shortest timeout of a request.
     const MIN_REQUEST_TIMEOUT: Duration = Duration::from_millis(150);
     /// Shortest election timeout: four heartbeats.

@@ -1,9 +1,10 @@
 //! Type configuration of openraft.
 
-use std::{fmt, io::Cursor, sync::Arc};
+use std::{fmt, sync::Arc};
 
 use covey_cluster_logic::cluster_state::{ApplyResult, ProposalEntry};
 use covey_types::{ClusterId, NodeId};
+use openraft::type_config::alias;
 use serde::{Deserialize, Serialize};
 
 openraft::declare_raft_types!(
@@ -13,8 +14,6 @@ openraft::declare_raft_types!(
         R = AppliedResults,
         NodeId = RaftId,
         Node = RaftNode,
-        Entry = openraft::Entry<Types>,
-        SnapshotData = Cursor<Vec<u8>>,
         AsyncRuntime = super::runtime::Runtime,
 );
 
@@ -73,13 +72,19 @@ impl From<NodeId> for RaftNode {
     }
 }
 
-pub(super) type Raft = openraft::Raft<Types>;
-pub(super) type LogEntry = openraft::Entry<Types>;
-pub(super) type LogId = openraft::LogId<RaftId>;
-pub(super) type Vote = openraft::Vote<RaftId>;
-pub(super) type Metrics = openraft::RaftMetrics<RaftId, RaftNode>;
-pub(super) type ServerMetrics = openraft::metrics::RaftServerMetrics<RaftId, RaftNode>;
-pub(super) type Membership = openraft::StoredMembership<RaftId, RaftNode>;
-pub(super) type SnapshotMeta = openraft::SnapshotMeta<RaftId, RaftNode>;
-pub(super) type Snapshot = openraft::Snapshot<Types>;
-pub(super) type StorageError = openraft::StorageError<RaftId>;
+/// Returns the id of the member `node_id` as the leader of `term`.
+pub(super) fn leader_id(term: u64, node_id: RaftId) -> alias::LeaderIdOf<Types> {
+    alias::LeaderIdOf::<Types> { term, node_id }
+}
+
+pub(super) type LogEntry = alias::EntryOf<Types>;
+pub(super) type LogId = alias::LogIdOf<Types>;
+pub(super) type Vote = alias::VoteOf<Types>;
+pub(super) type Metrics = openraft::RaftMetrics<Types>;
+pub(super) type ServerMetrics = openraft::metrics::RaftServerMetrics<Types>;
+pub(super) type Membership = alias::StoredMembershipOf<Types>;
+pub(super) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
+/// Snapshot, with the encoded cluster state.
+pub(super) type Snapshot = alias::SnapshotOf<Types, Vec<u8>>;
+/// Receiver of one of openraft's watch channels.
+pub(super) type Watched<T> = alias::WatchReceiverOf<Types, T>;

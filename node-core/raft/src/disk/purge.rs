@@ -1,9 +1,9 @@
 //! Keeps the log on disk until the snapshot on disk covers its entries.
 //!
-//! When openraft receives a snapshot, it purges (deletes) the log entries that the snapshot covers,
-//! without waiting for the snapshot to reach the disk. If the process crashed in between, it would
-//! restart with neither the entries nor the snapshot. So that purge is left to the state machine,
-//! which commits it together with the snapshot.
+//! If the process crashed between a purge (the deletion of entries) and the write of the snapshot
+//! that covers them, it would restart with neither. openraft keeps that order, and the store does
+//! not depend on it: it skips a purge that comes too early, and commits the purge for a received
+//! snapshot together with the snapshot.
 
 use std::{io, sync::atomic::Ordering};
 

@@ -1,14 +1,17 @@
 //! Batches concurrent proposals, and concurrent linearizable reads.
 //!
-//! openraft appends one entry at a time, and confirms its leadership separately for each reader. A
-//! hundred callers would thus queue up for a hundred disk writes. So we pack all waiting proposals
-//! into one log entry, and let all waiting readers share one confirmation.
+//! Each log entry and each confirmation of the leadership has a fixed cost in openraft, on the disk
+//! and in the network. So we pack all waiting proposals into one log entry, and let all waiting
+//! readers share one confirmation.
 
 use std::{sync::Arc, time::Duration};
 
 use covey_cluster_logic::cluster_state::{ApplyResponse, ApplyResult, ProposalEntry};
 use covey_types::wire;
-use openraft::error::{ClientWriteError, RaftError};
+use openraft::{
+    errors::{ClientWriteError, RaftError},
+    raft::linearizable_read::LinearizerOption,
+};
 use tokio::{
     sync::{mpsc, oneshot, watch},
     time::timeout,
@@ -16,9 +19,7 @@ use tokio::{
 
 use super::{RaftGroup, copies::LearnerAcks, voters::MembershipSnapshot};
 use crate::{
-    error::ProposeError,
-    peer_client::RaftCalls,
-    types::{ProposalBatch, Raft},
+    error::ProposeError, peer_client::RaftCalls, state_machine::Raft, types::ProposalBatch,
 };
 
 /// Number of callers that may be queued before further ones block.
@@ -161,10 +162,14 @@ async fn write(
     match result {
         Ok(response) => Ok((response.log_id.index, response.data.0)),
         Err(RaftError::APIError(
-            ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_),
+            ClientWriteError::ForwardToLeader(_)
+            | ClientWriteError::ChangeMembershipError(_)
+            | ClientWriteError::PreconditionFailed(_),
         )) => Err(ProposeError::NoLeader),
-        // The followers may have the entry, and so may this disk, although its sync failed.
-        Err(RaftError::Fatal(_)) => Err(ProposeError::Unknown),
+        // The followers may have the entry, even if this log has dropped it, or its sync failed.
+        Err(RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)) | RaftError::Fatal(_)) => {
+            Err(ProposeError::Unknown)
+        }
     }
 }
 
@@ -221,13 +226,16 @@ async fn run_read_batches(
         }
 
         let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
-        let result = timeout(limit, raft.get_read_log_id()).await;
+        // No acknowledgement of an earlier message counts, so the read depends on no clock.
+        let (max_ack_age, sends_heartbeat) = (Some(Duration::ZERO), true);
+        let option = LinearizerOption::new(max_ack_age, sends_heartbeat).with_wait_timeout(limit);
+        let result = timeout(limit, raft.get_read_linearizer(option)).await;
         // Dropping the senders tells the readers that the leadership was not confirmed.
-        let Ok(Ok((read_log_id, _applied))) = result else {
+        let Ok(Ok(linearizer)) = result else {
             continue;
         };
 
-        let index = read_log_id.map_or(0, |id| id.index);
+        let index = linearizer.read_log_id().index();
         for reader in batch {
             // The caller may be gone.
             let _ = reader.send(index);

@@ -7,18 +7,19 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
+use openraft::async_runtime::WatchReceiver as _;
 use tokio::{sync::watch, time::timeout};
 
 use super::voters::MembershipSnapshot;
 use crate::{
+    state_machine::Raft,
     timing::Timing,
-    types::{Metrics, Raft, RaftId},
+    types::{Metrics, RaftId, Watched},
 };
 
 /// Waits for the disks of the learners, if there is a single voter.
-#[derive(Debug)]
 pub(crate) struct LearnerAcks {
-    metrics: watch::Receiver<Metrics>,
+    metrics: Watched<Metrics>,
     membership: watch::Receiver<MembershipSnapshot>,
     /// Learners that missed the deadline, and have not caught up since.
     lagging: BTreeSet<RaftId>,
@@ -40,18 +41,18 @@ impl LearnerAcks {
 
         // A learner that has caught up to the previous entry is awaited again.
         {
-            let metrics = metrics.borrow();
+            let metrics = metrics.borrow_watched();
             let previous_index = index.saturating_sub(1);
             lagging.retain(|id| matched_index(&metrics, *id) < previous_index);
         }
 
         let replication = metrics
-            .wait_for(|metrics| awaited_learners(metrics, membership, lagging, index).is_empty());
+            .wait_until(|metrics| awaited_learners(metrics, membership, lagging, index).is_empty());
         if timeout(timing.stretch(Self::WRITE_TIMEOUT), replication)
             .await
             .is_err()
         {
-            let missing = awaited_learners(&metrics.borrow(), membership, lagging, index);
+            let missing = awaited_learners(&metrics.borrow_watched(), membership, lagging, index);
             tracing::warn!(members = ?missing, "learner is reachable but does not replicate");
             lagging.extend(missing);
         }
@@ -73,7 +74,7 @@ fn awaited_learners(
 
     let membership = membership.borrow();
     let mut awaited = BTreeSet::new();
-    for id in members.learner_ids() {
+    for id in members.non_write_voter_ids() {
         let Some(peer) = members.get_node(&id) else { continue };
 
         let is_alive = membership.alive.contains(&peer.node());

@@ -1,7 +1,7 @@
 //! Election timer, with a pre-vote (Ongaro, 2014, section 9.6).
 //!
-//! openraft 0.9 has a timer with a constant timeout, which we use only while there is a single
-//! voter. With several voters, a node first asks the others whether they have lost contact with the
+//! openraft has a timer with a constant timeout, which we use only while there is a single voter.
+//! With several voters, a node first asks the others whether they have lost contact with the
 //! leader too, and starts an election only if a majority has. That way one slow or badly connected
 //! node cannot depose a healthy leader.
 
@@ -16,20 +16,26 @@ use std::{
 
 use covey_os::timer;
 use futures::{StreamExt as _, stream::FuturesUnordered};
-use openraft::ServerState;
+use openraft::{
+    Instant as _, ServerState,
+    raft::{VoteRequest, VoteResponse},
+};
 use tokio::{sync::watch, time::Instant};
 
-use super::{RaftGroup, leader_of};
+use super::{RaftGroup, leader_of, votes_alone};
 use crate::{
-    packet::{RaftRequest, RaftResponse},
+    packet::{RaftRequest, RaftResponse, RemoteError},
     timing::Timing,
-    types::{Metrics, RaftId, ServerMetrics},
+    types::{Metrics, RaftId, ServerMetrics, Types},
 };
 
 /// Permission of a node to start elections.
 #[derive(Debug, Default)]
 pub(crate) struct Eligibility {
+    /// Set if it may compete with other voters.
     is_allowed: AtomicBool,
+    /// Set if it is the only voter, and may elect itself.
+    is_allowed_alone: AtomicBool,
 }
 
 /// Interval of the timer.
@@ -45,6 +51,7 @@ pub(super) async fn run(group: Weak<RaftGroup>, mut role: watch::Receiver<Server
     let mut failures = 0;
     let mut may_rest = false;
     let mut was_leader = false;
+    let mut replaced_vote = None;
 
     loop {
         let stall = if may_rest {
@@ -58,7 +65,7 @@ pub(super) async fn run(group: Weak<RaftGroup>, mut role: watch::Receiver<Server
         // count as silence.
         timing.exclude_stall(stall);
 
-        let metrics = group.raft.metrics().borrow().clone();
+        let metrics = group.metrics();
         if metrics.running_state.is_err() {
             return;
         }
@@ -73,6 +80,18 @@ pub(super) async fn run(group: Weak<RaftGroup>, mut role: watch::Receiver<Server
         }
         was_leader = is_leader;
         may_rest = metrics.current_leader.is_some() && timing.silence() <= MAX_SILENCE_AT_REST;
+
+        // The only voter need not wait for a leader that has passed its vote on, but the timer of
+        // openraft would. One request is enough: after it, the vote is this node's own.
+        let follows_former_voter =
+            votes_alone(&metrics) && metrics.vote.leader_id.node_id != group.id;
+        may_rest &= !follows_former_voter;
+        if follows_former_voter
+            && group.eligibility.is_allowed_alone.load(Ordering::Relaxed)
+            && replaced_vote.replace(metrics.vote) != Some(metrics.vote)
+        {
+            group.start_election().await;
+        }
 
         let base_timeout = group.election_timeout(&metrics) * (1 << failures);
         let timeout = base_timeout + jitter(base_timeout, group.id, metrics.current_term);
@@ -119,7 +138,12 @@ impl RaftGroup {
     pub(super) fn allow_elections(&self, metrics: &Metrics, is_allowed: bool) {
         // A single voter uses the timer of openraft, and several voters use the timer in `run`.
         let is_alone = metrics.membership_config.membership().voter_ids().count() == 1;
-        self.raft.runtime_config().elect(is_allowed && is_alone);
+        let is_allowed_alone = is_allowed && votes_alone(metrics);
+        let switch = &self.eligibility.is_allowed_alone;
+        // Each call would wake openraft.
+        if switch.swap(is_allowed_alone, Ordering::Relaxed) != is_allowed_alone {
+            self.raft.runtime_config().elect(is_allowed_alone);
+        }
         self.eligibility
             .is_allowed
             .store(is_allowed && !is_alone, Ordering::Relaxed);
@@ -134,13 +158,32 @@ impl RaftGroup {
     /// Starts an election; returns `false` if Raft has stopped.
     pub(crate) async fn start_election(&self) -> bool {
         self.calls.timing().reset_silence();
-        self.raft.trigger().elect().await.is_ok()
+        let with_pre_vote = false;
+        self.raft.trigger().elect(with_pre_vote).await.is_ok()
+    }
+
+    /// Responds to a candidate. No vote is granted within [`Self::LEADER_LEASE`] of a leader's
+    /// message.
+    pub(crate) async fn vote(
+        &self,
+        mut request: VoteRequest<Types>,
+    ) -> Result<VoteResponse<Types>, RemoteError> {
+        let (vote, renewed_at) = self
+            .raft
+            .with_raft_state(|state| (*state.vote_ref(), state.vote_last_modified()))
+            .await?;
+
+        // openraft waives its own, far longer lease for a candidate whom the leader has named. It
+        // still compares terms and logs, and only these make a vote safe.
+        let is_lease_over = renewed_at.is_none_or(|at| at.elapsed() > Self::LEADER_LEASE);
+        request.leadership_transfer_from = is_lease_over.then_some(vote);
+        Ok(self.raft.vote(request).await?)
     }
 
     /// Returns `true` if this node has not heard from a leader for a while either, and the
     /// candidate's log is at least as recent as ours. `last` is its last entry's term and index.
     pub(crate) fn grants_pre_vote(&self, last: (u64, u64)) -> bool {
-        let metrics = self.raft.metrics().borrow().clone();
+        let metrics = self.metrics();
         if metrics.running_state.is_err() || metrics.state == ServerState::Leader {
             return false;
         }

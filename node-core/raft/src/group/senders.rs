@@ -5,11 +5,11 @@
 //! change the log nor depose a leader (invariant G9 in the crate docs).
 
 use covey_types::NodeId;
-use openraft::raft::AppendEntriesResponse;
+use openraft::async_runtime::WatchReceiver as _;
 
 use super::RaftGroup;
 use crate::{
-    packet::{RaftRequest, RaftResponse},
+    packet::{AppendResponse, RaftRequest, RaftResponse},
     types::{RaftId, Vote},
 };
 
@@ -44,9 +44,9 @@ impl RaftGroup {
     pub(crate) fn accepts_response(&self, sender: NodeId, response: &RaftResponse) -> bool {
         let reports_later_vote = match response {
             RaftResponse::Install(Ok(response)) => {
-                response.vote > self.raft.metrics().borrow().vote
+                response.vote > self.raft.metrics().borrow_watched().vote
             }
-            RaftResponse::Append(Ok(AppendEntriesResponse::HigherVote(_))) => true,
+            RaftResponse::Append(Ok(AppendResponse::HigherVote(_))) => true,
             _ => false,
         };
 
@@ -60,13 +60,12 @@ impl RaftGroup {
     /// entry that made it one. There is one exception: if a voter is demoted to observer and the
     /// others have no majority without it, it is accepted until it has handed over its vote.
     pub(crate) fn may_lead(&self, sender: NodeId, vote: Option<Vote>) -> bool {
-        let stored = self.raft.metrics().borrow().membership_config.clone();
+        let stored = self.raft.metrics().borrow_watched().membership_config.clone();
         let members = stored.membership();
 
         // No member may act in the name of another member.
         if let Some(vote) = vote
-            && let Some(candidate_id) = vote.leader_id().voted_for()
-            && let Some(candidate) = members.get_node(&candidate_id)
+            && let Some(candidate) = members.get_node(&vote.leader_id.node_id)
             && candidate.node() != sender
         {
             return false;

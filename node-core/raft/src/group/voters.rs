@@ -27,7 +27,7 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::{LeaseTime, RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
+use super::{LeaseTime, RaftGroup, ack_age, copies::matched_index, leader_of, overlay::PeerLoss};
 use crate::{
     packet::{RaftRequest, RaftResponse},
     state_machine::LogEnd,
@@ -227,11 +227,11 @@ impl VoterReconciler {
             let next_round_at = Instant::now() + Self::INTERVAL;
             let Some(group) = self.group.upgrade() else { return };
             let mut revision = group.revision();
-            let mut role = group.raft.server_metrics();
+            let mut role = group.role.clone();
             revision.mark_unchanged();
             role.mark_unchanged();
 
-            let metrics = group.raft.metrics().borrow().clone();
+            let metrics = group.metrics();
             if metrics.running_state.is_err() {
                 return;
             }
@@ -256,7 +256,6 @@ impl VoterReconciler {
 
     /// Returns `true` if the group works, and nothing urgent can become due during a rest.
     fn may_rest(&self, group: &RaftGroup, metrics: &Metrics) -> bool {
-        let ack_age = Duration::from_millis(metrics.millis_since_quorum_ack.unwrap_or(0));
         let is_lease_ending = group
             .leases()
             .values()
@@ -264,7 +263,7 @@ impl VoterReconciler {
 
         self.is_cleaned_up
             && metrics.current_leader.is_some()
-            && ack_age + Self::MAX_REST < RaftGroup::ACK_TIMEOUT
+            && ack_age(metrics) + Self::MAX_REST < RaftGroup::ACK_TIMEOUT
             && !is_lease_ending
     }
 

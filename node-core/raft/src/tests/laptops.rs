@@ -61,9 +61,7 @@ async fn wait_for_single_voter(site: &Site, node: usize) {
             .is_some_and(|view| view.leader == Some(id(node)) && view.voters_needed == 1)
             && site
                 .group(node)
-                .raft
                 .metrics()
-                .borrow()
                 .membership_config
                 .membership()
                 .voter_ids()

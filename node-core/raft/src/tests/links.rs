@@ -9,10 +9,11 @@ use std::{
 
 use bytes::Bytes;
 use covey_types::NodeId;
+use futures::{StreamExt as _, stream};
 use openraft::{
     EntryPayload,
-    network::{RPCOption, RaftNetwork as _, RaftNetworkFactory as _},
-    raft::{AppendEntriesRequest, AppendEntriesResponse},
+    network::{RPCOption, RaftNetworkFactory as _, v2::RaftNetworkV2 as _},
+    raft::AppendEntriesRequest,
 };
 
 use super::{CLUSTER, id};
@@ -20,9 +21,9 @@ use crate::{
     RaftTransport,
     disk::{CommitTarget, LoadedLog, LogDisk, LogJob},
     network::{RECENT_ACK_WINDOW, RaftLinks, RaftPeer},
-    packet::{RaftPacket, RaftResponse},
+    packet::{AppendResponse, RaftPacket, RaftResponse},
     peer_client::RaftCalls,
-    types::{LogEntry, LogId, RaftNode, Types, Vote},
+    types::{LogEntry, LogId, RaftNode, Types, Vote, leader_id},
 };
 
 /// A follower that recently acknowledged an entry is sent the commit index one-way. The next
@@ -30,7 +31,6 @@ use crate::{
 #[tokio::test(start_paused = true)]
 async fn follower_that_answered_recently_receives_the_commit_index() {
     let (transport, mut link) = new_link().await;
-    let option = RPCOption::new(Duration::from_secs(1));
 
     for (request, wait) in [
         (append(1, true, 0), Duration::ZERO),
@@ -39,8 +39,10 @@ async fn follower_that_answered_recently_receives_the_commit_index() {
         (append(2, true, 1), RECENT_ACK_WINDOW),
         (append(2, false, 2), Duration::ZERO),
     ] {
-        let response = link.append_entries(request, option.clone()).await.unwrap();
-        assert_eq!(response, AppendEntriesResponse::Success);
+        let last = request.last_log_id();
+        let outcome = link.send_append(request).await;
+        let was_asked = transport.message_kinds.lock().unwrap().last() == Some(&"ask");
+        assert_eq!(outcome, was_asked.then_some(Ok(Ok(last))));
         tokio::time::advance(wait).await;
     }
 
@@ -52,11 +54,10 @@ async fn follower_that_answered_recently_receives_the_commit_index() {
 #[tokio::test(start_paused = true)]
 async fn consecutive_appends_carry_the_commit_index() {
     let (transport, mut link) = new_link().await;
-    let option = RPCOption::new(Duration::from_secs(1));
 
     for index in 1..=5 {
         for request in [append(index, true, index - 1), append(index, false, index)] {
-            link.append_entries(request, option.clone()).await.unwrap();
+            link.send_append(request).await.transpose().unwrap();
             tokio::time::advance(Duration::from_micros(200)).await;
         }
     }
@@ -64,6 +65,23 @@ async fn consecutive_appends_carry_the_commit_index() {
 
     let message_kinds = transport.message_kinds.lock().unwrap().join(" ");
     assert_eq!(message_kinds, "ask tell ask ask ask ask tell");
+}
+
+/// openraft confirms reads with any acknowledgement, so it gets none that the follower did not
+/// send. A heartbeat is a stream of its own, and always asks.
+#[tokio::test(start_paused = true)]
+async fn only_responses_count_as_acknowledgements() {
+    let (transport, mut link) = new_link().await;
+    let entry_and_commit = vec![append(2, true, 0), append(2, false, 1)];
+    let heartbeat = vec![append(2, false, 2)];
+
+    for appends in [entry_and_commit, heartbeat] {
+        let option = RPCOption::new(Duration::from_secs(1));
+        let outcomes = link.stream_append(stream::iter(appends), option).await.unwrap();
+        assert_eq!(outcomes.collect::<Vec<_>>().await, [Ok(Ok(Some(log_id(2))))]);
+    }
+
+    assert_eq!(*transport.message_kinds.lock().unwrap(), ["ask", "tell", "ask"]);
 }
 
 async fn new_link() -> (Arc<AckingTransport>, RaftPeer) {
@@ -103,7 +121,7 @@ impl RaftTransport for AckingTransport {
     fn send(&self, to: NodeId, message: Bytes) -> bool {
         let kind = match RaftPacket::decode(&message).unwrap() {
             RaftPacket::Request { id, .. } => {
-                let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
+                let response = RaftResponse::Append(Ok(AppendResponse::Success));
                 self.calls.get().unwrap().on_response(to, id, response);
                 "ask"
             }
@@ -125,5 +143,5 @@ impl CommitTarget for NullStore {
 }
 
 fn log_id(index: u64) -> LogId {
-    LogId::new(openraft::CommittedLeaderId::new(1, 7), index)
+    LogId::new(leader_id(1, 7), index)
 }

@@ -1,14 +1,18 @@
 //! Observers and removed members in the Raft group.
 
-use std::sync::atomic::Ordering;
+use std::{collections::BTreeMap, sync::atomic::Ordering};
 
 use covey_cluster_logic::{cluster_state::ProposalEntry, coordination::CoordinationCommand};
 use covey_types::Wall;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
+use openraft::{
+    EntryPayload, Membership,
+    raft::{AppendEntriesRequest, VoteRequest},
+};
 
 use super::{CLUSTER, ProposeError, Site, id, name};
 use crate::{
-    packet::{RaftPacket, RaftRequest, RaftResponse},
+    RaftGroup,
+    packet::{AppendResponse, RaftPacket, RaftRequest, RaftResponse},
     types::{Types, Vote},
 };
 
@@ -28,7 +32,7 @@ async fn observer_and_removed_member_neither_lead_nor_propose() {
         leader.on_message(liar, &notice.encode().unwrap());
         for request in [
             RaftRequest::Append(append(vote)),
-            RaftRequest::Vote(VoteRequest { vote, last_log_id: None }),
+            RaftRequest::Vote(VoteRequest::new(vote, None)),
             RaftRequest::PreVote { last: (FORGED_TERM, 0) },
             RaftRequest::TimeoutNow,
             RaftRequest::Identify,
@@ -37,7 +41,7 @@ async fn observer_and_removed_member_neither_lead_nor_propose() {
             let packet = RaftPacket::Request { id: 1, group: CLUSTER, to: None, request };
             leader.on_message(liar, &packet.encode().unwrap());
         }
-        let response = RaftResponse::Append(Ok(AppendEntriesResponse::HigherVote(vote)));
+        let response = RaftResponse::Append(Ok(AppendResponse::HigherVote(vote)));
         assert!(!leader.accepts_response(liar, &response));
         let add = CoordinationCommand::Add { counter: name("hits"), by: 5 };
         let result = leader.propose_for(liar, ProposalEntry::new(liar, Wall(0), add)).await;
@@ -92,6 +96,51 @@ async fn leader_of_three_that_becomes_an_observer_is_replaced() {
         |site| matches!(site.voters(witness).as_slice(), [voter] if *voter != id(observer)),
     )
     .await;
+}
+
+/// A leader that dies between the two steps of a change of voters leaves a joint configuration.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn joint_configuration_that_nobody_awaits_is_completed() {
+    let mut site = Site::new();
+    site.start_two().await;
+    site.add(0, 1).await.unwrap();
+    let (voter, learner) = (site.group(0), site.group(1));
+    let voter_sets = vec![[voter.id].into(), [voter.id, learner.id].into()];
+    let nodes = BTreeMap::from([(voter.id, id(0).into()), (learner.id, id(1).into())]);
+    let joint = Membership::new(voter_sets, nodes).unwrap();
+
+    let appended = voter
+        .raft
+        .append_membership(joint, EntryPayload::Blank, [])
+        .await
+        .unwrap();
+
+    site.wait_until("one set of voters is left", |site| {
+        let config = site.group(0).metrics().membership_config;
+        *config.log_id() > Some(appended.log_id) && config.get_joint_config().len() == 1
+    })
+    .await;
+}
+
+/// The lease is Covey's own, and a candidate cannot claim that the leader has waived it.
+#[tokio::test(start_paused = true)]
+async fn vote_is_granted_only_after_the_lease_of_the_leader() {
+    let mut site = Site::new();
+    site.start(1, 2).await;
+    let member = site.group(1);
+    let leader = Vote::new_committed(1, 7);
+    member.raft.append_entries(append(leader)).await.unwrap().unwrap();
+    let request = VoteRequest {
+        vote: Vote::new(2, 8),
+        last_log_id: None,
+        leadership_transfer_from: Some(leader),
+    };
+
+    let early = member.vote(request.clone()).await.unwrap();
+    tokio::time::sleep(2 * RaftGroup::LEADER_LEASE).await;
+    let late = member.vote(request).await.unwrap();
+
+    assert_eq!((early.vote_granted, late.vote_granted), (false, true));
 }
 
 fn append(vote: Vote) -> AppendEntriesRequest<Types> {

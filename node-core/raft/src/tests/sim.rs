@@ -10,13 +10,13 @@
 //!
 //! # What a seed decides
 //!
-//! Three things do not depend on the seed: the ids of requests and proposals, the wall clock, and
-//! the order in which openraft polls two ready futures while it waits for an unreachable member.
-//! The first two have no effect. `linearizability.rs` runs some seeds twice, and compares the runs.
+//! Two things do not depend on the seed, and have no effect: the ids of requests and proposals, and
+//! the wall clock. `linearizability.rs` runs some seeds twice, and compares the runs.
 //!
-//! # Difference from the product
+//! # Differences from the product
 //!
-//! [`detector`] decides which members are up, instead of heartbeats.
+//! [`detector`] decides which members are up, instead of heartbeats. The channels of [`watch`]
+//! replace those of Tokio inside openraft.
 
 mod client;
 mod clock;
@@ -28,7 +28,9 @@ mod machine;
 mod network;
 mod planted;
 mod rules;
+mod watch;
 mod world;
 
 pub(super) use planted::Planted;
+pub(crate) use watch::OrderedWatch;
 pub(super) use world::World;

@@ -1,13 +1,13 @@
 //! The storage suite of openraft, crashes at every step of a write, and stores of other formats.
 
-use std::{collections::BTreeMap, fs, io::Cursor, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
 use covey_cluster_logic::cluster_state::ClusterState;
 use covey_types::wire;
 use openraft::{
-    EntryPayload, RaftSnapshotBuilder as _, StorageError,
+    EntryPayload, RaftLogReader as _, RaftSnapshotBuilder as _, StorageError,
     storage::{RaftLogStorage as _, RaftStateMachine as _},
-    testing::{StoreBuilder, Suite},
+    testing::log::{StoreBuilder, Suite},
 };
 use tempfile::TempDir;
 
@@ -16,13 +16,13 @@ use crate::{
     disk::{LoadedLog, LogDisk, LogWrite, create_with_format, log_path},
     log::RaftLog,
     state_machine::StateMachine,
-    types::{LogEntry, LogId, RaftId, SnapshotMeta, Types, Vote},
+    types::{LogEntry, LogId, RaftId, SnapshotMeta, Types, Vote, leader_id},
 };
 
 struct Files;
 
 impl StoreBuilder<Types, RaftLog, StateMachine, TempDir> for Files {
-    async fn build(&self) -> Result<(TempDir, RaftLog, StateMachine), StorageError<RaftId>> {
+    async fn build(&self) -> Result<(TempDir, RaftLog, StateMachine), StorageError<Types>> {
         let folder = tempfile::tempdir().unwrap();
         let (disk, mut loaded) = LogDisk::open(&folder.path().join("group")).await.unwrap();
         let state = StateMachine::new(disk.clone(), &mut loaded).unwrap();
@@ -30,9 +30,9 @@ impl StoreBuilder<Types, RaftLog, StateMachine, TempDir> for Files {
     }
 }
 
-#[test]
-fn store_passes_the_openraft_test_suite() {
-    Suite::test_all(Files).unwrap();
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn store_passes_the_openraft_test_suite() {
+    Box::pin(Suite::test_all(Files)).await.unwrap();
 }
 
 /// The process dies in the middle of each write. The store opens in the state before or after that
@@ -110,9 +110,9 @@ async fn built_snapshot_does_not_replace_a_later_received_one() {
     let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
     let mut state = StateMachine::new(disk.clone(), &mut loaded).unwrap();
     let mut builder = state.get_snapshot_builder().await;
-    let upto = Some(LogId::new(openraft::CommittedLeaderId::new(1, loaded.id), 39));
+    let upto = Some(LogId::new(leader_id(1, loaded.id), 39));
     let meta = SnapshotMeta { last_log_id: upto, ..SnapshotMeta::default() };
-    let bytes = Box::new(Cursor::new(wire::to_bytes(&ClusterState::default()).unwrap()));
+    let bytes = wire::to_bytes(&ClusterState::default()).unwrap();
 
     let (installed, built) =
         tokio::join!(biased; state.install_snapshot(&meta, bytes), builder.build_snapshot());
@@ -132,16 +132,13 @@ async fn log_is_purged_once_a_snapshot_has_it() {
     let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
     let mut state = StateMachine::new(disk.clone(), &mut loaded).unwrap();
     let mut log = RaftLog::new(disk.clone(), &mut loaded);
-    let upto = LogId::new(openraft::CommittedLeaderId::new(1, loaded.id), 39);
+    let upto = LogId::new(leader_id(1, loaded.id), 39);
 
     log.purge(upto).await.unwrap();
     let content_before_snapshot = open_copy(&path, None).await.1;
     let meta = SnapshotMeta { last_log_id: Some(upto), ..SnapshotMeta::default() };
     let bytes = wire::to_bytes(&ClusterState::default()).unwrap();
-    state
-        .install_snapshot(&meta, Box::new(Cursor::new(bytes)))
-        .await
-        .unwrap();
+    state.install_snapshot(&meta, bytes).await.unwrap();
     disk.close().await;
 
     assert_eq!(content_before_snapshot, StoreContent::default());
@@ -157,7 +154,10 @@ async fn first_entry_is_not_purged_without_a_snapshot() {
     let path = folder.path().join("group");
     let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
 
-    RaftLog::new(disk, &mut loaded).purge(LogId::default()).await.unwrap();
+    RaftLog::new(disk, &mut loaded)
+        .purge(LogId::new(leader_id(0, 0), 0))
+        .await
+        .unwrap();
 
     assert_eq!(open_copy(&path, None).await.1, StoreContent::default());
 }
@@ -265,7 +265,7 @@ impl From<LoadedLog> for StoreContent {
 /// Returns the writes of a step. The steps cycle through a vote, a run of entries, a rewritten end
 /// of the log, and a purge.
 pub(super) fn step_writes(step: u64) -> Vec<LogWrite> {
-    let log_id = |index| LogId::new(openraft::CommittedLeaderId::new(step, 1), index);
+    let log_id = |index| LogId::new(leader_id(step, 1), index);
     let entry = |index| {
         let entry = LogEntry { log_id: log_id(index), payload: EntryPayload::Blank };
         LogWrite::Entry(index, wire::to_bytes(&entry).unwrap())

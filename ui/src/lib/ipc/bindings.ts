@@ -13854,4 +13854,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: b00dc4a1b186cc60
+// Checksum of this file and its sources: 1aec29205241d2ae

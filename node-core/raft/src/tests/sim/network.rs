@@ -9,7 +9,6 @@ use std::{
 use bytes::Bytes;
 use covey_simulator::rng::SimRng;
 use covey_types::NodeId;
-use openraft::raft::AppendEntriesResponse;
 
 use super::{
     clock::Clock,
@@ -19,7 +18,7 @@ use super::{
 };
 use crate::{
     RaftTransport,
-    packet::{RaftPacket, RaftRequest, RaftResponse},
+    packet::{AppendResponse, RaftPacket, RaftRequest, RaftResponse},
 };
 
 /// The network of all machines.
@@ -167,7 +166,7 @@ impl RaftTransport for Port {
             && self.planted == Some(Planted::LeaderAlone)
             && !network.connects(from, to)
         {
-            let response = RaftResponse::Append(Ok(AppendEntriesResponse::Success));
+            let response = RaftResponse::Append(Ok(AppendResponse::Success));
             let forged_packet = (RaftPacket::Response { id, response }).encode().unwrap();
             network.deliver(now, to, from, &forged_packet);
         }
