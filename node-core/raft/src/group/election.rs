@@ -137,8 +137,8 @@ impl RaftGroup {
     /// Allows or forbids elections by this node.
     pub(super) fn allow_elections(&self, metrics: &Metrics, is_allowed: bool) {
         // A single voter uses the timer of openraft, and several voters use the timer in `run`.
-        let is_alone = metrics.membership_config.membership().voter_ids().count() == 1;
-        let is_allowed_alone = is_allowed && votes_alone(metrics);
+        let is_alone = votes_alone(metrics);
+        let is_allowed_alone = is_allowed && is_alone;
         let switch = &self.eligibility.is_allowed_alone;
         // Each call would wake openraft.
         if switch.swap(is_allowed_alone, Ordering::Relaxed) != is_allowed_alone {
@@ -207,9 +207,11 @@ impl RaftGroup {
 
     /// Returns `true` if a majority of the voters would vote for this node.
     async fn wins_pre_vote(&self, metrics: &Metrics) -> bool {
+        // A voter stays a candidate until it knows that its removal is committed: it may have the
+        // longest log, while the others still need its vote (Ongaro, 2014, section 4.2.2).
         let members = metrics.membership_config.membership();
-        let is_voter = members.voter_ids().any(|id| id == self.id);
-        if !is_voter {
+        let former_voters = metrics.committed_membership_config.voter_ids();
+        if !members.voter_ids().chain(former_voters).any(|id| id == self.id) {
             return false;
         }
 

@@ -1,5 +1,7 @@
 //! Graceful leave of nodes.
 
+use std::{collections::BTreeSet, time::Duration};
+
 use super::{CoordinationResponse, Site, TEST_TIMEOUT, id};
 
 /// The leader leaves. Another node leads before it is gone, and has all entries.
@@ -84,6 +86,34 @@ async fn leaving_voter_also_removes_a_dead_voter() {
     site.stop(leaver).await;
 
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 1 }));
+}
+
+/// The entry that takes the leader's vote reaches only its own disk, and then the leader restarts.
+/// The other voter needs its vote, and can't get it with a shorter log.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leader_is_elected_after_an_interrupted_transfer_of_the_vote() {
+    let mut site = Site::new();
+    site.start_three().await;
+    let leader = site.leader().unwrap();
+    let successor = (leader + 1) % 3;
+    site.stop((leader + 2) % 3).await;
+    let two_voters = BTreeSet::from([site.group(leader).id, site.group(successor).id]);
+    site.group(leader)
+        .raft
+        .change_membership(two_voters, true)
+        .await
+        .unwrap();
+    site.add(leader, 5).await.unwrap();
+
+    site.mute(successor);
+    site.group(leader).leave(Duration::from_secs(1)).await;
+    site.stop(leader).await;
+    site.switch.mute.lock().unwrap().clear();
+    site.start(leader, 3).await;
+
+    site.wait_until("the successor leads", |site| site.leader() == Some(successor))
+        .await;
+    assert_eq!(site.add(successor, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
 }
 
 /// A voter without a majority leaves without waiting.
