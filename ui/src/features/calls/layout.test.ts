@@ -34,6 +34,11 @@ test("independent calls do not cross", () => {
   expect(cards.get("a")!.y).toBe(cards.get("z")!.y);
 });
 
+test("map whose width is not measured yet has valid paths", () => {
+  const { arrows } = layOut(linksOf("a>b b>c c>c"), 0);
+  expect(JSON.stringify([...arrows])).not.toMatch(/NaN|Infinity/u);
+});
+
 test("each link has an arrow, and cards and labels fit without overlap", async () => {
   await fc.assert(
     fc.property(anyLinks, anyWidth, (links, width) => {

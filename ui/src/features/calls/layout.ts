@@ -171,7 +171,8 @@ function placeColumns(columns: readonly Slot[][], width: number, arcRoom: number
   const spare = room - gapCount * 2 * LABEL.width;
   const cardWidth = Math.floor(clamp(spare / columns.length, CARD.minWidth, CARD.maxWidth));
   const free = room - columns.length * cardWidth;
-  const gap = Math.floor(Math.min(COLUMN_GAP.max, free / gapCount));
+  const share = gapCount === 0 ? COLUMN_GAP.max : free / gapCount;
+  const gap = Math.floor(Math.min(COLUMN_GAP.max, share));
   const left = gapCount === 0 ? 0 : Math.floor((free - gapCount * gap) / 2);
 
   for (const slot of columns.flat()) {
