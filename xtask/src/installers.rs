@@ -17,7 +17,7 @@ use crate::{
     },
     cross::{self, Target},
     files, packages, panel, places,
-    shell::{Cmd, Failure, cargo, cmd, io_failure},
+    shell::{Cmd, Failure, cargo, cmd, io_failure, write},
     wine::Prefix,
 };
 
@@ -102,6 +102,10 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
         flags.push(format!("--extern={name}={stem}.rlib"));
     }
 
+    // The flags go through a file, because they would fill pages of the printed commands.
+    let flag_file = folder.join("rustc-flags");
+    write(&flag_file, &flags.join("\n"))?;
+
     // `covey` includes the panel from the output of its build script.
     let out_dir = messages
         .lines()
@@ -118,7 +122,7 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
             .env("OUT_DIR", out_dir)
             .words("--edition=2024 -Cstrip=symbols")
             .arg(headless::STATIC_FLAG)
-            .args(&flags)
+            .arg(format!("@{}", flag_file.display()))
             .words(inputs)
             .arg("-o")
             .arg(programs.join(name))
