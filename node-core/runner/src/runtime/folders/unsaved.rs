@@ -117,6 +117,12 @@ impl DataFolders {
                 continue;
             }
 
+            // A stash is created before it is known whether any file has to move. An empty one
+            // would count as files that only this computer has, and prevent its retirement.
+            if is_empty_or_gone(&entry.path()) {
+                continue;
+            }
+
             let modified = entry
                 .metadata()
                 .and_then(|stash| stash.modified())
@@ -187,5 +193,13 @@ impl DataFolders {
 
     fn stash_path(&self, name: &Name, set: DataSetId) -> PathBuf {
         self.files_parent(name).join(format!("{STASH_PREFIX}{:016x}", set.0))
+    }
+}
+
+/// Returns `false` if `folder` has an entry, or may have one because it cannot be read.
+fn is_empty_or_gone(folder: &Path) -> bool {
+    match fs::read_dir(folder) {
+        Ok(mut entries) => entries.next().is_none(),
+        Err(error) => error.kind() == io::ErrorKind::NotFound,
     }
 }

@@ -66,6 +66,19 @@ fn crash_at_any_step_of_the_first_start_records_no_empty_data() {
     }
 }
 
+/// An empty stash exists for a moment whenever a folder is replaced, and stays after a crash.
+#[test]
+fn stash_is_listed_only_if_it_has_files() {
+    let home = Computer::new().adopted();
+    let stash = home.folders.files_parent(&name()).join("excluded-0000000000000001");
+
+    fs::create_dir_all(&stash).unwrap();
+    assert!(home.folders.stashes(&name()).is_empty());
+
+    fs::write(stash.join("film"), "frames").unwrap();
+    assert_eq!(home.folders.stashes(&name()).len(), 1);
+}
+
 #[test]
 fn return_touches_only_changed_files_of_writable_mounts() {
     let home = Computer::new().adopted();
