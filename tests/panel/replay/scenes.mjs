@@ -135,7 +135,7 @@ const agentsOn = (node, index) =>
 /** Adds a notice, and a problem whose remedy needs a confirmation. */
 function addProblems(node) {
   const { problems, cluster } = node.row("status");
-  const [problem] = problems;
+  const problem = { ...problems[0], next: null };
   const name = "notes";
   const remedy = {
     label: "Start on amber-otter",
