@@ -68,6 +68,31 @@ fn node_that_returns_in_time_keeps_its_stack_for_every_seed() {
     });
 }
 
+/// Until the node has synchronized, the watchdog counts from the crash. Here, a round trip takes
+/// longer than the timeout of a sync session, as between two overloaded computers.
+#[test]
+fn node_renews_its_leases_in_time_after_a_crash_on_a_slow_network() {
+    const RESTART_TIME: Duration = Duration::from_secs(3);
+
+    each_seed("stack_leases::node_renews", 0..20, |seed| {
+        // A multiple of four gives two computers.
+        let (mut world, stack, holder) = cluster_with_stack(4 * seed);
+        let lease = lease_of(&world, holder, &stack).unwrap();
+        world.kill(holder);
+        world.network.slow_down(Duration::from_millis(1_200));
+        world.run_for(RESTART_TIME);
+
+        world.disk_mut(holder).running_stacks = vec![stack];
+        world.boot(holder);
+
+        let renews = |world: &World| world.node(holder).unwrap().stack_leases().is_decided;
+        if world.run_until(lease.stop.saturating_sub(RESTART_TIME), renews) {
+            return Ok(());
+        }
+        Err(Violation::new("lease", "the watchdog stops the stack of a running node".to_owned()))
+    });
+}
+
 #[test]
 fn stop_hands_a_stack_over_if_another_computer_can_take_it() {
     let (mut world, stack, holder) = cluster_with_stack(0);

@@ -18,7 +18,7 @@ use crate::{
         hash::{mix, words},
         push::split_writes,
         shard::Shard,
-        sync_session::SyncState,
+        sync_session::{SyncState, SyncStep},
     },
     message::{
         Digest, GossipDelta, Message, NodeDigest, SeqRange, ShardDelta, ShardDigest, StateOutline,
@@ -97,11 +97,13 @@ impl GossipState {
             SyncMessage::Differ { session, outline } => {
                 self.sessions.on_answer(now, Some(session));
                 self.sessions.set_equal(from, false);
+                self.sessions.advance(from, session, SyncStep::Differ);
                 if self.continue_or_postpone(now, from, session, out) {
                     self.on_outline(from, session, &outline, events, out);
                 }
             }
             SyncMessage::Compare { session, digest } => {
+                self.sessions.advance(from, session, SyncStep::Compare);
                 if self.continue_or_postpone(now, from, session, out) {
                     self.send_missing(from, &digest, out);
                     let own_digest = self.digest_of(digest.groups, events);

@@ -56,8 +56,20 @@ struct SyncSession {
     number: u64,
     /// `true` if this node offered the session.
     is_offerer: bool,
+    step: SyncStep,
     /// Time of the last message of the peer.
     last_message: Instant,
+}
+
+/// Progress of a session, named after the last message that this node has handled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum SyncStep {
+    /// The offer was sent, or accepted.
+    Offer,
+    /// The offering node has received the outline of the peer.
+    Differ,
+    /// The accepting node has received the digest of the peer.
+    Compare,
 }
 
 /// State of a session that a peer refers to.
@@ -176,6 +188,7 @@ impl SyncSessions {
             peer,
             number: self.offer_count,
             is_offerer: true,
+            step: SyncStep::Offer,
             last_message: now.at,
         });
 
@@ -212,8 +225,33 @@ impl SyncSessions {
             return false;
         }
 
-        self.current = Some(SyncSession { peer, number, is_offerer: false, last_message: now.at });
+        self.current = Some(SyncSession {
+            peer,
+            number,
+            is_offerer: false,
+            step: SyncStep::Offer,
+            last_message: now.at,
+        });
         true
+    }
+
+    /// Records that session `number` with `peer` has reached `step`. The session becomes active
+    /// again if the one that has replaced it is with the same peer, and is at an earlier step.
+    ///
+    /// If a round trip takes longer than the timeout, each node makes a new offer before the answer
+    /// to its last one arrives. Without this rule, both could discard every answer as outdated.
+    pub(super) fn advance(&mut self, peer: NodeId, number: u64, step: SyncStep) {
+        let Some(session) = self.current.as_mut().filter(|session| session.peer == peer) else {
+            return;
+        };
+
+        // If both nodes got an answer, only the session of the lower id continues, as with crossed
+        // offers. Otherwise the data would be sent twice.
+        let has_precedence = session.step == SyncStep::Differ && self.me < peer;
+        if session.step < step && !has_precedence {
+            let is_offerer = step == SyncStep::Differ;
+            *session = SyncSession { number, is_offerer, step, ..*session };
+        }
     }
 
     /// Returns the state of session `number` with `peer`.

@@ -283,6 +283,39 @@ fn timed_out_sync_is_replaced_by_the_next() {
     assert!(matches!(a.take_messages()[..], [(C, SyncMessage::Offer { .. })]));
 }
 
+/// Three offers are under way before the first answer arrives.
+#[test]
+fn late_answer_continues_its_sync_and_the_data_is_sent_once() {
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
+    b.claim("missed");
+    let no_events = BTreeMap::new();
+    for _ in 0..3 {
+        a.tick(1_001);
+        a.gossip.schedule_sync(a.now, B, &no_events, &mut a.out);
+    }
+    for (_, offer) in a.take_messages() {
+        b.on_sync_message(A, offer);
+    }
+
+    let mut transfers = 0;
+    for (_, answer) in b.take_messages() {
+        a.on_sync_message(B, answer);
+        for (_, message) in a.take_messages() {
+            b.on_sync_message(A, message);
+        }
+
+        let replies = b.take_messages();
+        transfers += replies
+            .iter()
+            .filter(|(_, reply)| matches!(reply, SyncMessage::Changes(_)))
+            .count();
+        assert_eq!(transfers, 1);
+    }
+
+    assert_eq!(transfers, 1);
+}
+
 /// A benchmark measures the duration of a read; this test checks only that a read is local.
 #[test]
 fn read_sends_no_message() {
