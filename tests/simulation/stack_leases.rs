@@ -68,29 +68,66 @@ fn node_that_returns_in_time_keeps_its_stack_for_every_seed() {
     });
 }
 
-/// Until the node has synchronized, the watchdog counts from the crash. Here, a round trip takes
-/// longer than the timeout of a sync session, as between two overloaded computers.
+/// Until the first renewal, the watchdog counts from the crash. Here, a round trip takes longer than
+/// the timeout of a sync session, as between overloaded computers.
 #[test]
 fn node_renews_its_leases_in_time_after_a_crash_on_a_slow_network() {
-    const RESTART_TIME: Duration = Duration::from_secs(3);
+    const RESTART_TIME: Duration = Duration::from_secs(8);
 
     each_seed("stack_leases::node_renews", 0..20, |seed| {
-        // A multiple of four gives two computers.
-        let (mut world, stack, holder) = cluster_with_stack(4 * seed);
-        let lease = lease_of(&world, holder, &stack).unwrap();
-        world.kill(holder);
-        world.network.slow_down(Duration::from_millis(1_200));
-        world.run_for(RESTART_TIME);
+        // These two seeds give two and three computers.
+        for cluster_seed in [4 * seed, 4 * seed + 2] {
+            let (mut world, stack, holder) = cluster_with_stack(cluster_seed);
+            let lease = lease_of(&world, holder, &stack).unwrap();
+            world.kill(holder);
+            world.network.slow_down(Duration::from_millis(1_200));
+            world.run_for(RESTART_TIME);
 
-        world.disk_mut(holder).running_stacks = vec![stack];
+            world.disk_mut(holder).running_stacks = vec![stack.clone()];
+            world.boot(holder);
+
+            let time_left = lease.stop.saturating_sub(RESTART_TIME);
+            if !world.run_until(time_left, |world| renews_leases(world, holder)) {
+                let reason = "the watchdog stops the stack of a running node";
+                return Err(Violation::new("lease", reason.to_owned()));
+            }
+
+            if world.run_until(lease.takeover, |world| runs_elsewhere(world, &stack, holder)) {
+                return Err(Violation::new("S17", "the stack runs twice".to_owned()));
+            }
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn node_in_a_crash_loop_renews_no_lease_while_it_is_cut_off() {
+    let (mut world, stack, holder) = cluster_with_stack(0);
+    world.freeze(1 - holder);
+
+    for _ in 0..5 {
+        world.kill(holder);
+        world.disk_mut(holder).running_stacks = vec![stack.clone()];
         world.boot(holder);
 
-        let renews = |world: &World| world.node(holder).unwrap().stack_leases().is_decided;
-        if world.run_until(lease.stop.saturating_sub(RESTART_TIME), renews) {
-            return Ok(());
-        }
-        Err(Violation::new("lease", "the watchdog stops the stack of a running node".to_owned()))
-    });
+        assert!(!world.run_until(Duration::from_secs(5), |world| renews_leases(world, holder)));
+    }
+}
+
+/// The other members may not have heard the node, so they still count from its crash.
+#[test]
+fn node_that_hangs_after_its_start_renews_no_lease_when_it_wakes() {
+    let (mut world, stack, holder) = cluster_with_stack(0);
+    world.freeze(1 - holder);
+    world.kill(holder);
+    world.disk_mut(holder).running_stacks = vec![stack];
+    world.boot(holder);
+
+    world.freeze(holder);
+    world.run_for(Duration::from_secs(14));
+    world.thaw(holder);
+
+    assert!(!world.run_until(Duration::from_secs(5), |world| renews_leases(world, holder)));
 }
 
 #[test]
@@ -168,6 +205,10 @@ fn announce_restart(world: &mut World, machine: usize) {
 
 fn lease_of(world: &World, machine: usize, stack: &Name) -> Option<LeaseTimes> {
     world.node(machine).unwrap().stack_leases().stacks[stack]
+}
+
+fn renews_leases(world: &World, machine: usize) -> bool {
+    world.node(machine).unwrap().stack_leases().is_decided
 }
 
 fn runs_elsewhere(world: &World, stack: &Name, holder: usize) -> bool {

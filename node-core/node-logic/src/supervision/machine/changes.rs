@@ -95,6 +95,7 @@ impl Supervision {
 
         if has_unsynced_member && now.since(self.waiting_since) < MAX_SETTLE_TIME {
             self.settles_at = Some(now + Self::SWEEP_INTERVAL);
+            self.renew_leases_early();
         } else {
             self.settle(view.gossip);
         }

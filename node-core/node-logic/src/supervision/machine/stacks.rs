@@ -42,9 +42,10 @@ pub struct StackLeases {
     /// Stacks that may have running containers, with their lease times; `None` if the lease is
     /// unlimited.
     pub stacks: BTreeMap<Name, Option<LeaseTimes>>,
-    /// `false` until the node has heard from the other members after its start. Until then, the
-    /// watchdog keeps the deadlines from before the restart. Otherwise a node in a crash loop would
-    /// renew the leases at every start, while the other members take its stacks over.
+    /// `false` until the node has heard from the other members after its start, or has waited for
+    /// them. Until then, the watchdog keeps the deadlines from before the restart. Otherwise a node
+    /// in a crash loop would renew the leases at every start, while the other members take its
+    /// stacks over.
     pub is_decided: bool,
 }
 
@@ -227,6 +228,12 @@ impl Supervision {
         }
 
         StackLeases { stacks, is_decided: self.stacks.is_decided }
+    }
+
+    /// Begins to renew the leases before this node has settled, which on a slow network takes longer
+    /// than they last. They stay limited, because it is not known yet who could take over.
+    pub(super) fn renew_leases_early(&mut self) {
+        self.stacks.is_decided = true;
     }
 
     /// Limits the leases of exactly those stacks that another computer could take over.
