@@ -50,6 +50,12 @@ pub(crate) fn dependencies(packages: &str, triple: &str) -> Result<BTreeSet<Depe
 
     let mut dependencies = crates(packages, triple)?;
     dependencies.extend(npm_packages(&read(&places::root().join("ui/package-lock.json"))?));
+
+    // A release lists the dependencies before its builds, but reads their notices only afterwards.
+    for Dependency { folder, .. } in &dependencies {
+        fs::metadata(folder).map_err(|source| io_failure(folder, source))?;
+    }
+
     Ok(dependencies)
 }
 
@@ -130,11 +136,12 @@ fn crates(packages: &str, triple: &str) -> Result<BTreeSet<Dependency>, Failure>
     Ok(crates)
 }
 
-/// Returns the packages of the panel's lock file that are neither tools nor optional.
+/// Returns the packages of the panel's lock file that are neither tools nor optional. It also
+/// leaves out those that nothing depends on, which npm calls extraneous and does not install.
 fn npm_packages(lock: &str) -> Vec<Dependency> {
     let mut packages = Vec::new();
     for entry in lock.split("\"node_modules/").skip(1) {
-        if ["dev", "devOptional", "optional"]
+        if ["dev", "devOptional", "optional", "extraneous"]
             .iter()
             .any(|flag| has_flag(entry, flag))
         {
@@ -228,6 +235,21 @@ mod tests {
                 .all(has)
         );
         assert!(!has("eslint"));
+    }
+
+    #[test]
+    fn package_that_npm_does_not_install_is_left_out() {
+        let lock = r#"
+    "node_modules/used": {
+      "version": "1.0.0"
+    },
+    "node_modules/unused": {
+      "version": "1.0.0",
+      "extraneous": true
+    }"#;
+
+        let names: Vec<String> = npm_packages(lock).into_iter().map(|it| it.name).collect();
+        assert_eq!(names, ["used"]);
     }
 
     #[test]
