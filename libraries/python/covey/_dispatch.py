@@ -204,12 +204,15 @@ def _fail(message: Message, error: BaseException, reply: Reply) -> None:
     if isinstance(error, SystemExit) and _connection.current().owns_process:
         _exit(error.code)
 
-    if "id" in message:
-        reply(_answer(message, b"error", _json.encode(to_rpc(error)).encode()))
-    if not isinstance(error, BadCall):
-        _log(f"{message['method']} failed:\n{_traceback(error)}")
-    elif "id" not in message:
-        _log(f"a notice was refused: {error}")
+    # The log comes first, because a caller that has the error may read the log or stop this agent.
+    try:
+        if not isinstance(error, BadCall):
+            _log(f"{message['method']} failed:\n{_traceback(error)}")
+        elif "id" not in message:
+            _log(f"a notice was refused: {error}")
+    finally:
+        if "id" in message:
+            reply(_answer(message, b"error", _json.encode(to_rpc(error)).encode()))
 
 
 def _answer(message: Message, member: bytes, data: bytes) -> bytes:

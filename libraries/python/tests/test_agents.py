@@ -92,6 +92,28 @@ class Methods(InCluster):
         self.assertIn("1 // 0", raised.exception.traceback)
         self.assertIn("1 // 0", self.log.getvalue())
 
+    def test_failure_is_in_the_log_before_the_caller_hears_of_it(self):
+        self.cluster.stub("prices", price=lambda: 1 // 0)
+        answered = threading.Event()
+        write = self.log.write
+
+        def write_slowly(text):
+            answered.wait(0.2)
+            return write(text)
+
+        with mock.patch.object(self.log, "write", write_slowly):
+            self.assertRaises(covey.RemoteError, covey.call, "prices", "price")
+            logged = self.log.getvalue()
+            answered.set()
+
+        self.assertIn("1 // 0", logged)
+
+    def test_failure_is_answered_without_a_log(self):
+        self.cluster.stub("prices", price=lambda: 1 // 0)
+        self.log.close()
+
+        self.assertRaisesRegex(covey.RemoteError, "ZeroDivision", covey.call, "prices", "price")
+
     def test_plain_calls_run_at_once(self):
         barrier = threading.Barrier(8, timeout=TIMEOUT)
         self.cluster.stub("shop", meet=lambda: barrier.wait())
