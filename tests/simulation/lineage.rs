@@ -304,6 +304,77 @@ fn version_fits_the_side_that_continues_after_a_rollback_for_every_seed() {
     });
 }
 
+#[test]
+fn earlier_version_never_starts_on_newer_data_if_its_computer_returns_only_briefly() {
+    // The seeds vary whether the computer counts as online before its rollback is known.
+    for seed in 0..4 {
+        let mut world = cluster_with_one_write(seed, 3);
+        let primary = machine_of(&world, &notes());
+        let other = (primary + 1) % 3;
+        execute(&mut world, primary, update(version("second")));
+        world.run_for(2 * SOON);
+        let rollback = rollback_with_data(&mut world, primary);
+
+        world.unplug(primary);
+        execute(&mut world, primary, rollback);
+        world.run_for(TAKEOVER_TIME);
+        assert_eq!(world.call(other, &notes()), Some(2), "seed {seed}");
+        world.run_for(SOON);
+
+        let successor = (0..3).find(|index| *index != primary && runs(&world, *index, "second"));
+        let successor = successor.unwrap();
+        world.plug(primary);
+        let knows_rollback = |world: &World| {
+            let node = world.node(successor).unwrap();
+            **node.spec(&notes()).unwrap() == version("first")
+                || has_problem(world, successor, ProblemKind::UpdateFailed)
+        };
+        assert!(world.run_until(SOON, knows_rollback), "seed {seed}");
+        world.power_off(primary);
+
+        let runs_first = |world: &World| (0..3).any(|index| runs(world, index, "first"));
+        assert!(!world.run_until(TAKEOVER_TIME, runs_first), "seed {seed}");
+        assert!(runs(&world, successor, "second"), "seed {seed}");
+        assert_eq!(world.count(&notes()), Some(2), "seed {seed}");
+        assert!(has_problem(&world, successor, ProblemKind::UpdateFailed), "seed {seed}");
+    }
+}
+
+#[test]
+fn rollback_fails_if_its_files_are_lost_after_the_trial_for_every_seed() {
+    each_seed("lineage::rollback_fails_if_its_files", 0..10, |seed| {
+        let mut world = cluster_with_one_write(seed, 2);
+        let primary = machine_of(&world, &notes());
+        let standby = 1 - primary;
+        execute(&mut world, primary, update(version("second")));
+        world.run_for(SOON);
+        assert_eq!(world.call(standby, &notes()), Some(2), "seed {seed}");
+        world.run_for(SOON);
+        let rollback = rollback_with_data(&mut world, primary);
+
+        world.slow_copies = Some(3 * SOON);
+        execute(&mut world, primary, rollback);
+        world.run_for(SOON);
+        assert!(runs(&world, primary, "first"), "seed {seed}");
+        world.power_off(primary);
+        world.run_for(TAKEOVER_TIME);
+
+        assert!(runs(&world, standby, "second"), "seed {seed}");
+        assert_eq!(world.count(&notes()), Some(2), "seed {seed}");
+        assert!(has_problem(&world, standby, ProblemKind::UpdateFailed), "seed {seed}");
+        Ok(())
+    });
+}
+
+/// Returns `true` if a machine runs the version with this command.
+fn runs(world: &World, machine: usize, command: &str) -> bool {
+    let runtime = version(command).runtime;
+    world
+        .live()
+        .filter(|(index, _)| *index == machine)
+        .any(|(_, process)| process.host.running().any(|(spec, _)| spec.runtime == runtime))
+}
+
 /// Returns the command that restores the first version with its data.
 fn rollback_with_data(world: &mut World, primary: usize) -> Command {
     let before = world.catalog(primary, &notes()).ways_back().next().cloned().unwrap();

@@ -136,7 +136,10 @@ pub use lineage::{DataGate, Lineage, data_record};
 pub use machine::{DetachReason, LocalView, StackLeases, Supervision, name_of, summary_of};
 pub use majority::{PartitionSide, PartitionTracker};
 pub use relations::Relations;
-pub(crate) use replacement::{has_lapsed, open_order, replacement_of};
+pub(crate) use replacement::{
+    has_lapsed, open_order, passed_rollback, preceding_update, replacement_of,
+    rollback_without_files,
+};
 pub(crate) use reporting_nodes::is_leaving;
 pub use reporting_nodes::{ReportingNodes, status_of};
 pub(crate) use requirements::unmet_of;

@@ -68,6 +68,8 @@ pub(super) struct LocalData {
     pub(super) is_replacing: bool,
     /// Id of the replacement whose latest step has failed, and the reason.
     pub(super) replacement_failure: Option<(u64, String)>,
+    /// Time since which the agent runs here, while no online node has the files of its rollback.
+    pub(super) awaits_rollback_since: Option<Instant>,
     /// Catalog after the latest commit. It waits for the next sweep, so that commits cause no
     /// gossip of their own.
     committed: Option<Arc<Catalog>>,
@@ -161,6 +163,7 @@ impl LocalData {
     pub(super) fn on_resumed(&mut self) {
         self.waiting_since = None;
         self.provisional_since = None;
+        self.awaits_rollback_since = None;
         self.meter.on_resumed();
 
         self.lease = None;

@@ -7,13 +7,23 @@
 //! Like any update, a rollback is *on trial* until its first run has succeeded. It is cancelled by
 //! publishing a *verdict*, the reason why it has failed.
 
+use std::time::Duration;
+
 use covey_types::{agent::DataStart, ids::Name};
 
+use super::local::LocalData;
 use crate::{
     outbox::Outbox,
     records::{ReplacementRecord, SharedKey},
-    supervision::{Lineage, LocalView, Update, desired_state, replacement_of},
+    supervision::{
+        LocalView, Update, passed_rollback, preceding_update, replacement_of,
+        rollback_without_files,
+    },
 };
+
+/// Time that the node with the restored files gets to come online, once its rollback is known.
+/// After a partition this takes a few seconds, and longer on a slow network.
+const RETURN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Cancels a rollback whose files cannot be restored, so that the current version keeps running on
 /// the current files.
@@ -35,7 +45,6 @@ pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
 pub(super) fn cancel_if_lost(
     name: &Name,
     start: &DataStart,
-    lineage: &Lineage<'_>,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> bool {
@@ -48,15 +57,42 @@ pub(super) fn cancel_if_lost(
         return true;
     }
 
-    // Even a rollback that has passed its trial fails if its files have since lost a conflict.
-    let may_fall_back = update.failure().is_none() && update.fallback().is_some();
-    if may_fall_back && update.has_passed(name) && has_lost_conflict(name, start, lineage, view) {
-        let reason = "the data of another computer continues, which was not rolled back";
-        update.verdict(name, reason).overriding_pass().publish(out);
+    // Even a rollback that has passed its trial fails if the agent continues from other files: its
+    // own have lost a conflict, or were lost with their computer before they were copied.
+    if let Some((update, change)) = passed_rollback(name, view)
+        && start
+            .snapshot
+            .as_ref()
+            .is_some_and(|head| !head.version.may_contain(change))
+    {
+        fail_after_pass(name, &update, out);
         return true;
     }
 
     false
+}
+
+/// Fails a rollback whose files stay out of reach while the agent runs here on other files.
+pub(super) fn cancel_if_overdue(
+    name: &Name,
+    local: &mut LocalData,
+    view: LocalView<'_>,
+    out: &mut Outbox,
+) {
+    let Some(update) = rollback_without_files(name, view).filter(|_| local.is_folder_open()) else {
+        local.awaits_rollback_since = None;
+        return;
+    };
+
+    let since = *local.awaits_rollback_since.get_or_insert(view.now.at);
+    if view.now.at.since(since) >= RETURN_TIMEOUT {
+        fail_after_pass(name, &update, out);
+    }
+}
+
+fn fail_after_pass(name: &Name, update: &Update<'_>, out: &mut Outbox) {
+    let reason = "the data of another computer continues, which was not rolled back";
+    update.verdict(name, reason).overriding_pass().publish(out);
 }
 
 /// Returns `true` if the update has failed after the replacement was ordered.
@@ -69,14 +105,6 @@ pub(super) fn has_failed(name: &Name, view: LocalView<'_>) -> bool {
     let failed_at = shared.stamp(&SharedKey::UpdateFailure(update.spec.name.clone()));
     let ordered_at = shared.stamp(&SharedKey::Replacement(name.clone()));
     update.failure().is_some() && failed_at > ordered_at
-}
-
-/// Returns the agent's update if it is older than the replacement's record. A newer update cannot
-/// be part of the same rollback.
-fn preceding_update<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> {
-    let (stamp, _) = replacement_of(view.gossip, name)?;
-    let desired = desired_state(view.gossip, name)?;
-    Update::of(view.gossip, &desired.spec.name).filter(|update| update.id < stamp)
 }
 
 /// Returns `true` if the replacement belongs to a rollback, and `start` does not have its result.
@@ -92,32 +120,4 @@ fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> 
         }
         ReplacementRecord::Failed { .. } => false,
     }
-}
-
-/// Returns `true` if the rollback passed its trial, but another node's data has won since: `start`
-/// lacks the restored files, which survive only as a conflict.
-fn has_lost_conflict(
-    name: &Name,
-    start: &DataStart,
-    lineage: &Lineage<'_>,
-    view: LocalView<'_>,
-) -> bool {
-    let Some((done, ReplacementRecord::Done { rollback: Some(change), .. })) =
-        replacement_of(view.gossip, name)
-    else {
-        return false;
-    };
-
-    // Only a trial on the node that restored the files (the executor) counts. A trial that passed
-    // elsewhere may belong to a later update, which the executor did not know about.
-    let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()));
-    let passed_on_executor = pass.is_some_and(|pass| pass.node == done.node);
-    let start_lacks_rollback = start
-        .snapshot
-        .as_ref()
-        .is_some_and(|head| !head.version.may_contain(*change));
-
-    passed_on_executor
-        && start_lacks_rollback
-        && lineage.conflicts().any(|conflict| conflict.version.contains(*change))
 }

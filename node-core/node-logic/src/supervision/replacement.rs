@@ -6,6 +6,7 @@
 //! would undo work that the user did not know about.
 
 use covey_types::{
+    agent::Change,
     hlc::Stamp,
     ids::{Name, NodeId},
 };
@@ -13,7 +14,7 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     records::{ReplacementOrder, ReplacementRecord, SharedKey, SharedValue},
-    supervision::{Lineage, LocalView},
+    supervision::{Lineage, LocalView, Update, desired_state},
 };
 
 /// Returns the latest replacement of an agent's files, with the time and author of that record.
@@ -43,6 +44,48 @@ pub(crate) fn open_order<'a>(
 pub(crate) fn has_lapsed(order: &ReplacementOrder, lineage: &Lineage<'_>) -> bool {
     let primary = lineage.primary().map(|primary| (primary.node, primary.term));
     !lineage.is_current(&order.head) || primary != order.primary
+}
+
+/// Returns the agent's update if it is older than the replacement's record. A newer update cannot
+/// be part of the same rollback.
+pub(crate) fn preceding_update<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> {
+    let (stamp, _) = replacement_of(view.gossip, name)?;
+    let desired = desired_state(view.gossip, name)?;
+    Update::of(view.gossip, &desired.spec.name).filter(|update| update.id < stamp)
+}
+
+/// Returns the rollback that is in effect and has passed its trial, with the change that restored
+/// its files. Returns `None` if there is no version to fall back to.
+pub(crate) fn passed_rollback<'a>(
+    name: &Name,
+    view: LocalView<'a>,
+) -> Option<(Update<'a>, Change)> {
+    let (done, ReplacementRecord::Done { rollback: Some(change), .. }) =
+        replacement_of(view.gossip, name)?
+    else {
+        return None;
+    };
+    let update = preceding_update(name, view)?;
+
+    // Only a trial on the node that restored the files (the executor) counts. A trial that passed
+    // elsewhere may belong to a later update, which the executor did not know about.
+    let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()))?;
+    let has_passed = pass.node == done.node && update.has_passed(name);
+
+    let may_fall_back = update.failure().is_none() && update.fallback().is_some();
+    (has_passed && may_fall_back).then_some((update, *change))
+}
+
+/// Returns a rollback that has passed its trial, if no online node has its files.
+///
+/// After a partition, a node may hear of the rollback before its executor counts as online again.
+/// Until then, it cannot tell whose data continues, and so which version fits.
+pub(crate) fn rollback_without_files<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> {
+    let (update, change) = passed_rollback(name, view)?;
+
+    let lineage = Lineage::of(name, view);
+    let mut tips = lineage.head().into_iter().chain(lineage.conflicts());
+    (!tips.any(|tip| tip.version.may_contain(change))).then_some(update)
 }
 
 /// Returns the online node that has prepared a replacement, but not published its snapshot yet.

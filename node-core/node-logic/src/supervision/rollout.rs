@@ -24,7 +24,7 @@ use crate::{
         DecisionInputs, DesiredState, HostedAgent, Successor, SuccessorStage, TRIAL_TIME,
         TargetChoice, Update,
         decision::Decision,
-        needs_restart,
+        needs_restart, rollback_without_files,
         start_failure::start_failure,
         trial::failed_check,
         update::{FailedTrial, may_share_node},
@@ -211,6 +211,12 @@ impl DecisionInputs<'_> {
         if is_outdated && is_on_trial && runs && self.awaits_turn(desired) {
             return Decision::Wait;
         }
+
+        // The running version fits the files here. It stays until we know whose files continue.
+        if is_outdated && runs && rollback_without_files(&desired.name, self.view).is_some() {
+            return Decision::Wait;
+        }
+
         if self.is_refused(desired) {
             return Decision::Stop(StopReason::NotPermitted);
         }
