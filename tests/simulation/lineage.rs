@@ -366,6 +366,38 @@ fn rollback_fails_if_its_files_are_lost_after_the_trial_for_every_seed() {
     });
 }
 
+#[test]
+fn rollback_stays_in_effect_if_the_data_begins_anew() {
+    let mut world = cluster(1, 2);
+    let (primary, other) = (0, 1);
+    world.full_disks.insert(other);
+    world.power_off(other);
+    world.run_for(SOON);
+    start_agent(&mut world, primary, version("first"));
+    assert!(all_run(&mut world, &[notes()], TAKEOVER_TIME));
+    assert_eq!(world.call(primary, &notes()), Some(1));
+    world.boot(other);
+    world.run_for(SOON);
+
+    execute(&mut world, primary, update(version("second")));
+    world.run_for(SOON);
+    let rollback = rollback_with_data(&mut world, primary);
+    execute(&mut world, primary, rollback);
+    world.run_for(SOON);
+
+    // The other computer has no copy. It starts empty, because the data is so young.
+    world.power_off(primary);
+    world.full_disks.clear();
+    world.run_for(TAKEOVER_TIME);
+    assert_eq!(world.call(other, &notes()), Some(1));
+    world.run_for(SOON);
+    execute(&mut world, other, Command::RestartAgent { name: notes() });
+    world.run_for(SOON);
+
+    assert!(runs(&world, other, "first"));
+    assert!(!has_problem(&world, other, ProblemKind::UpdateFailed));
+}
+
 /// Returns `true` if a machine runs the version with this command.
 fn runs(world: &World, machine: usize, command: &str) -> bool {
     let runtime = version(command).runtime;

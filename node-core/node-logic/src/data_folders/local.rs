@@ -68,7 +68,7 @@ pub(super) struct LocalData {
     pub(super) is_replacing: bool,
     /// Id of the replacement whose latest step has failed, and the reason.
     pub(super) replacement_failure: Option<(u64, String)>,
-    /// Time since which the agent runs here, while no online node has the files of its rollback.
+    /// Time since which a newer version runs here, while no online node has the rolled-back files.
     pub(super) awaits_rollback_since: Option<Instant>,
     /// Catalog after the latest commit. It waits for the next sweep, so that commits cause no
     /// gossip of their own.

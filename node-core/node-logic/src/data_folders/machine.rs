@@ -300,7 +300,7 @@ impl DataService {
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
             update.prepare_data(view.now.wall, name, &mut start);
             update.label_late_data(view.now.wall, lineage, &mut start);
-            if rollback::cancel_if_lost(name, &start, view, out) {
+            if rollback::cancel_if_lost(name, &start, lineage, view, out) {
                 return None;
             }
 
@@ -416,7 +416,7 @@ impl DataService {
             evaluation.request_operations(local, supervision, out);
             if supervision.is_settled() {
                 replacement::advance(me, name, local, &evaluation.lineage, view, out);
-                rollback::cancel_if_overdue(name, local, view, out);
+                rollback::cancel_if_overdue(name, local, supervision, view, out);
             }
 
             let record = local.record();

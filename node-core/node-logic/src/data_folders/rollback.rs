@@ -9,14 +9,17 @@
 
 use std::time::Duration;
 
-use covey_types::{agent::DataStart, ids::Name};
+use covey_types::{
+    agent::{Change, DataStart, Version},
+    ids::Name,
+};
 
 use super::local::LocalData;
 use crate::{
     outbox::Outbox,
     records::{ReplacementRecord, SharedKey},
     supervision::{
-        LocalView, Update, passed_rollback, preceding_update, replacement_of,
+        Lineage, LocalView, Supervision, Update, passed_rollback, preceding_update, replacement_of,
         rollback_without_files,
     },
 };
@@ -45,6 +48,7 @@ pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
 pub(super) fn cancel_if_lost(
     name: &Name,
     start: &DataStart,
+    lineage: &Lineage<'_>,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> bool {
@@ -57,13 +61,11 @@ pub(super) fn cancel_if_lost(
         return true;
     }
 
-    // Even a rollback that has passed its trial fails if the agent continues from other files: its
+    // Even a rollback that has passed its trial fails if the agent continues from newer files: its
     // own have lost a conflict, or were lost with their computer before they were copied.
     if let Some((update, change)) = passed_rollback(name, view)
-        && start
-            .snapshot
-            .as_ref()
-            .is_some_and(|head| !head.version.may_contain(change))
+        && let Some(head) = &start.snapshot
+        && has_newer_files(&head.version, change, lineage)
     {
         fail_after_pass(name, &update, out);
         return true;
@@ -72,14 +74,16 @@ pub(super) fn cancel_if_lost(
     false
 }
 
-/// Fails a rollback whose files stay out of reach while the agent runs here on other files.
+/// Fails a rollback whose files stay out of reach while the newer version still runs here.
 pub(super) fn cancel_if_overdue(
     name: &Name,
     local: &mut LocalData,
+    supervision: &Supervision,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) {
-    let Some(update) = rollback_without_files(name, view).filter(|_| local.is_folder_open()) else {
+    let update = rollback_without_files(name, view);
+    let Some(update) = update.filter(|it| supervision.runs_other_version(name, it.spec)) else {
         local.awaits_rollback_since = None;
         return;
     };
@@ -120,4 +124,20 @@ fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> 
         }
         ReplacementRecord::Failed { .. } => false,
     }
+}
+
+/// Returns `true` if `version` is known to continue the files that the rollback with `change` has
+/// replaced. Data that began anew, as after the loss of all copies, lacks that change too, but fits
+/// the earlier version.
+fn has_newer_files(version: &Version, change: Change, lineage: &Lineage<'_>) -> bool {
+    if version.may_contain(change) {
+        return false;
+    }
+
+    let has_won_conflict = lineage.conflicts().any(|conflict| conflict.version.contains(change));
+    let follows_update = lineage
+        .present()
+        .flat_map(|(_, record)| &record.ways_back)
+        .any(|before_update| version.descends_from(&before_update.version));
+    has_won_conflict || follows_update
 }

@@ -23,7 +23,7 @@ use std::{
 
 use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{
-    agent::AgentStatus,
+    agent::{AgentPhase, AgentSpec, AgentStatus},
     certificate::Role,
     event::PlacementReason,
     ids::{Epoch, Name, NodeId},
@@ -47,6 +47,7 @@ use crate::{
         desired::amend,
         is_leaving, learned_answers, move_trial,
         moves::MoveTracker,
+        needs_restart,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
         proven_host,
         requirements::unmet_of,
@@ -207,6 +208,13 @@ impl Supervision {
         view: LocalView<'a>,
     ) -> Option<(NodeId, &'a AgentStatus)> {
         self.reporters.host_of(name, view)
+    }
+
+    /// Returns `true` if `name` runs on this node, and would have to restart to switch to `spec`.
+    pub(crate) fn runs_other_version(&self, name: &Name, spec: &AgentSpec) -> bool {
+        self.hosted.get(name).is_some_and(|hosted| {
+            hosted.status.phase == AgentPhase::Running && needs_restart(&hosted.spec, spec)
+        })
     }
 
     /// Returns the online node that prepares to receive the state of `name`.
