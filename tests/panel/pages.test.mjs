@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { generateAgents } from "./replay/generate.mjs";
 import { SCENES } from "./replay/scenes.mjs";
 import { expect } from "./support/expect.mjs";
-import { setUpPanel } from "./support/harness.mjs";
+import { applyAndPaint, setUpPanel } from "./support/harness.mjs";
 import { findChip } from "./support/home.mjs";
 import { checkPage, STYLES } from "./support/pages.mjs";
 
@@ -15,6 +16,20 @@ test("built panel describes an uncommon schedule in words", async () => {
   await replay("trouble", {}, async ({ page, go }) => {
     await go("#/jobs");
     await page.getByText(/^Runs at 02:00, on day 29 .* February/).waitFor();
+  });
+});
+
+test("every row of a long table has its texts from the start", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    // The table opens with all its rows known, and before its height is.
+    await applyAndPaint(page, () => generateAgents(node, 15));
+    await go("#/agents");
+
+    const computers = node.rows("nodes").map(({ name }) => name);
+    const cells = page.getByRole("gridcell", {
+      name: new RegExp(computers.join("|")),
+    });
+    await expect.poll(() => cells.count()).toEqual(15);
   });
 });
 

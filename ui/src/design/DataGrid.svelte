@@ -10,7 +10,6 @@
   import { type Column, inFrozenOrder, rowOfKey, type Sort, sorted, windowOf } from "./grid";
   import GridHead from "./GridHead.svelte";
   import GridRow from "./GridRow.svelte";
-  import { CellTexts } from "./texts";
 
   type Props = {
     label: string;
@@ -56,7 +55,6 @@
   let frozenIds = $state.raw<readonly string[]>();
   let active = $state<string>();
   let scroller: HTMLElement;
-  let body: HTMLElement;
 
   const sort = $derived(chosenSort ?? initialSort);
   const shownColumns = $derived(
@@ -103,9 +101,6 @@
     return () => clearTimeout(timer);
   });
   onDestroy(() => onvisible?.(null));
-
-  const texts = new CellTexts<Row>();
-  $effect(() => texts.write(body, { ids: visibleIds, rows: visible, columns: shownColumns }));
 
   function onpointerover({ target }: PointerEvent) {
     const cell =
@@ -186,7 +181,7 @@
     {onfocusout}
   >
     <GridHead columns={shownColumns} {sort} bind:height={rowHeight} onsort={sortBy} />
-    <div bind:this={body} class="space" role="rowgroup">
+    <div class="space" role="rowgroup">
       {#each visible as row, position (id(row))}
         {const index = $derived(position < end - first ? first + position : activeIndex)}
         <GridRow

@@ -1,4 +1,4 @@
-<!-- @component Row of a grid. The grid writes the texts of columns that have one; other cells are drawn here. -->
+<!-- @component Row of a grid. A cell shows the text of its column, or else what `cell` draws. -->
 <script lang="ts" generics="Row">
   import type { Snippet } from "svelte";
 
@@ -37,7 +37,7 @@
   {#each columns as column, i (column.key)}
     <div role="gridcell" class={{ end: column.align === "end" }} aria-colindex={i + 1}>
       {#if column.text}
-        <span class={["clip", column.look]}></span>
+        <span class={["clip", column.look]}>{column.text(row)}</span>
       {:else}
         {@render cell?.(row, column.key)}
       {/if}

@@ -11,7 +11,7 @@ export type Column<Row> = {
   /** Minimum width of the table, in pixels, at which the column is shown. */
   from?: number;
   order?: (a: Row, b: Row) => number;
-  /** Text of a plain cell. Such cells are the cheapest to update. */
+  /** Text of a plain cell. */
   text?: (row: Row) => string;
   /** Tooltip of a plain cell. Defaults to its text, which may be clipped. */
   hint?: (row: Row) => string;
