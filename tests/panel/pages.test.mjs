@@ -33,6 +33,18 @@ test("every row of a long table has its texts from the start", async () => {
   });
 });
 
+test("rows of a group follow their agents", async () => {
+  await replay("trouble", {}, async ({ page, node, go }) => {
+    await go("#/agents?view=tree");
+    const row = page.getByRole("row", { name: /^echo-4 / });
+    await row.getByText("Running").waitFor();
+
+    node.patch("agents", "echo-4", { phase: "stopped" });
+
+    await row.getByText("Stopped").waitFor();
+  });
+});
+
 test("main pages pass axe, fit the screen and show no jargon", async () => {
   await replay("trouble", {}, async ({ page }) => {
     const paths = [

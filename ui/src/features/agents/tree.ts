@@ -29,7 +29,10 @@ export function branchesOf(agents: readonly AgentView[]): Branch[] {
     .map(([group, members]) => ({
       group,
       strategy: members[0].group?.strategy ?? "one_for_one",
-      agents: members.toSorted((a, b) => order(a) - order(b) || byName(a.id, b.id)),
+      // Rows change in place, and Svelte redraws only new objects.
+      agents: members
+        .toSorted((a, b) => order(a) - order(b) || byName(a.id, b.id))
+        .map((agent) => ({ ...agent })),
     }))
     .sort(
       (a, b) =>
