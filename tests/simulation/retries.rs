@@ -210,6 +210,33 @@ fn agent_that_crashes_everywhere_stays_at_home() {
 }
 
 #[test]
+fn forecast_skips_a_computer_only_if_the_agent_crashes_there_alone() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    let other = 1 - first;
+    let takeover = |world: &World| {
+        let forecast = world.node(first).unwrap().forecast();
+        forecast.takeovers.get(&notes).and_then(|node| world.index(*node))
+    };
+    world.crashing.insert((other, notes.clone()));
+    shut_down(&mut world, first);
+    world.run_for(MINUTE);
+    world.boot_all();
+    world.run_for(MINUTE * 2);
+    assert_eq!((machine_of(&world, &notes), takeover(&world)), (first, None));
+
+    world.crashing.insert((first, notes.clone()));
+    world.crash_agent(first, &notes);
+    world.run_for(SOON * 2);
+    assert_eq!(takeover(&world), Some(other));
+
+    // The forecast comes true.
+    world.crashing.clear();
+    world.power_off(first);
+    world.run_for(MINUTE * 2);
+    assert_eq!(machine_of(&world, &notes), other);
+}
+
+#[test]
 fn failed_move_during_an_outage_lets_the_agent_start_at_home() {
     let (mut world, notes, first) = cluster_with_notes(0, 2);
     let other = 1 - first;

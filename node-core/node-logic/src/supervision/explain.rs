@@ -7,12 +7,12 @@ use std::cmp::Reverse;
 
 use covey_types::{
     agent::{AgentPhase, PartitionClass},
-    ids::{Name, NodeId},
+    ids::{Epoch, Name, NodeId},
 };
 
 use crate::supervision::{
-    DesiredState, HoldReason, NodeRating, TargetChoice, decision::with_lost_node,
-    decision_inputs::DecisionInputs, placement::Exclusion,
+    DesiredState, HoldReason, HostedAgent, NodeRating, TargetChoice, decision::with_lost_node,
+    decision_inputs::DecisionInputs, placement::Exclusion, start_failure::start_failure, status_of,
 };
 
 /// Candidate nodes of an agent, and the reasons why it does not run.
@@ -124,7 +124,10 @@ impl DecisionInputs<'_> {
 
             let inputs =
                 DecisionInputs { candidates: &candidates, assignments: &assignments, ..*self };
-            let (to, hold_reasons) = match inputs.failover_target(&desired, node) {
+            let target = inputs
+                .failover_target(&desired, node)
+                .or_else(|hold| inputs.retry_target(&desired, node).ok_or(hold));
+            let (to, hold_reasons) = match target {
                 Ok(to) => {
                     // The forecasts for the remaining agents must take this placement into account.
                     assignments.assign(name, to);
@@ -136,6 +139,29 @@ impl DecisionInputs<'_> {
         }
 
         targets
+    }
+
+    /// Returns the node that would try an agent again after the loss of `host`, although the agent
+    /// has crashed there. Such a crash says nothing against that node while the agent crashes in
+    /// the same way on `host`.
+    fn retry_target(&self, desired: &DesiredState<'_>, host: NodeId) -> Option<NodeId> {
+        let gossip = self.view.gossip;
+        let status = status_of(gossip, host, &desired.name)?;
+        let has_recovered = status.phase == AgentPhase::Running
+            && self.view.now.wall.since(status.since) >= HostedAgent::RECOVERY_TIME;
+        if status.crash_epoch == Epoch(0) || has_recovered {
+            return None;
+        }
+
+        let cause = status.last_exit.as_ref()?.cause();
+        let mut candidates = self.candidates.to_vec();
+        for candidate in &mut candidates {
+            let failure = start_failure(gossip, desired, candidate.node);
+            candidate.is_retried = failure.is_some_and(|failure| failure.error == cause);
+        }
+
+        let inputs = DecisionInputs { candidates: &candidates, ..*self };
+        inputs.failover_target(desired, host).ok()
     }
 
     /// Returns the node that would take an agent over from `lost`, or the reason why there is no
