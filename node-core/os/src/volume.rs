@@ -9,6 +9,8 @@ use std::{
     fs,
     io::{self, ErrorKind, Write as _},
     path::Path,
+    thread,
+    time::Duration,
 };
 
 /// Reason why a volume accepts no writes.
@@ -138,7 +140,7 @@ fn write_and_rename(
     // The contents must be on disk before the rename, or a crash could leave an empty file.
     file.write_all(bytes)?;
     file.sync_all()?;
-    fs::rename(draft_path, path)?;
+    rename_when_closed(draft_path, path)?;
 
     // The rename itself is durable only once the folder is synced.
     #[cfg(unix)]
@@ -146,6 +148,26 @@ fn write_and_rename(
         fs::File::open(folder)?.sync_all()?;
     }
     Ok(())
+}
+
+/// Renames a file. Windows may refuse that while another program, such as a virus scanner, has one
+/// of the two files open, so we try again there for up to two seconds.
+fn rename_when_closed(from: &Path, to: &Path) -> io::Result<()> {
+    const RETRIES: u32 = if cfg!(windows) { 100 } else { 0 };
+    const PAUSE: Duration = Duration::from_millis(20);
+    /// `ERROR_ACCESS_DENIED` and `ERROR_SHARING_VIOLATION`.
+    const IN_USE: [Option<i32>; 2] = [Some(5), Some(32)];
+
+    let mut retries_left = RETRIES;
+    loop {
+        match fs::rename(from, to) {
+            Err(error) if retries_left > 0 && IN_USE.contains(&error.raw_os_error()) => {
+                retries_left -= 1;
+                thread::sleep(PAUSE);
+            }
+            result => return result,
+        }
+    }
 }
 
 /// Returns free and total bytes of the volume of `folder`; `None` if the system does not report
@@ -218,6 +240,24 @@ mod tests {
         let (free, total) = usable_room(Path::new(".")).unwrap();
 
         assert!(free <= total && total > 0);
+    }
+
+    #[test]
+    fn file_is_replaced_although_another_program_reads_it_for_a_moment() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("file");
+        fs::write(&path, "old").unwrap();
+        let reader = fs::File::open(&path).unwrap();
+
+        thread::scope(|scope| {
+            scope.spawn(move || {
+                thread::sleep(Duration::from_millis(100));
+                drop(reader);
+            });
+            replace(&path, b"new").unwrap();
+        });
+
+        assert_eq!(fs::read(&path).unwrap(), b"new");
     }
 
     #[cfg(target_os = "linux")]
