@@ -367,6 +367,36 @@ fn rollback_fails_if_its_files_are_lost_after_the_trial_for_every_seed() {
 }
 
 #[test]
+fn rollback_fails_if_its_files_are_lost_more_than_a_week_after_the_update() {
+    const EIGHT_DAYS_MS: i64 = 8 * 24 * 3_600_000;
+
+    let mut world = cluster_with_one_write(0, 2);
+    let primary = machine_of(&world, &notes());
+    let standby = 1 - primary;
+    execute(&mut world, primary, update(version("second")));
+    world.run_for(SOON);
+    let rollback = rollback_with_data(&mut world, primary);
+
+    (0..2).for_each(|machine| world.jump_clock(machine, EIGHT_DAYS_MS));
+    world.run_for(SOON);
+    assert_eq!(world.call(standby, &notes()), Some(2));
+    world.run_for(SOON);
+    assert_eq!(world.catalog(standby, &notes()).ways_back().count(), 0);
+
+    world.slow_copies = Some(3 * SOON);
+    execute(&mut world, primary, rollback);
+    world.run_for(SOON);
+    assert!(runs(&world, primary, "first"));
+    world.power_off(primary);
+    world.run_for(TAKEOVER_TIME);
+
+    assert!(!runs(&world, standby, "first"));
+    assert!(runs(&world, standby, "second"));
+    assert_eq!(world.count(&notes()), Some(2));
+    assert!(has_problem(&world, standby, ProblemKind::UpdateFailed));
+}
+
+#[test]
 fn rollback_stays_in_effect_if_the_data_begins_anew() {
     let mut world = cluster(1, 2);
     let (primary, other) = (0, 1);

@@ -226,7 +226,13 @@ pub(super) fn advance(
         } else {
             None
         };
-        publish_record(name.clone(), ReplacementRecord::Done { id, rollback }, out);
+
+        // Position 0 is the empty folder, with which data that begins anew starts too.
+        let fork = order
+            .replacement
+            .fork
+            .and_then(|position| order.head.change_at(position.max(1)));
+        publish_record(name.clone(), ReplacementRecord::Done { id, rollback, fork }, out);
         return;
     }
 

@@ -65,7 +65,7 @@ pub(super) fn cancel_if_lost(
     // own have lost a conflict, or were lost with their computer before they were copied.
     if let Some((update, change)) = passed_rollback(name, view)
         && let Some(head) = &start.snapshot
-        && has_newer_files(&head.version, change, lineage)
+        && has_newer_files(name, &head.version, change, lineage, view)
     {
         fail_after_pass(name, &update, out);
         return true;
@@ -129,15 +129,21 @@ fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> 
 /// Returns `true` if `version` is known to continue the files that the rollback with `change` has
 /// replaced. Data that began anew, as after the loss of all copies, lacks that change too, but fits
 /// the earlier version.
-fn has_newer_files(version: &Version, change: Change, lineage: &Lineage<'_>) -> bool {
+fn has_newer_files(
+    name: &Name,
+    version: &Version,
+    change: Change,
+    lineage: &Lineage<'_>,
+    view: LocalView<'_>,
+) -> bool {
     if version.may_contain(change) {
         return false;
     }
 
     let has_won_conflict = lineage.conflicts().any(|conflict| conflict.version.contains(change));
-    let follows_update = lineage
-        .present()
-        .flat_map(|(_, record)| &record.ways_back)
-        .any(|before_update| version.descends_from(&before_update.version));
-    has_won_conflict || follows_update
+    let has_passed_fork = match replacement_of(view.gossip, name) {
+        Some((_, ReplacementRecord::Done { fork: Some(fork), .. })) => version.contains(*fork),
+        _ => false,
+    };
+    has_won_conflict || has_passed_fork
 }

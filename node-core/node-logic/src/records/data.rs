@@ -190,6 +190,9 @@ pub enum ReplacementRecord {
         /// Identifies that snapshot, if the replacement is part of a rollback.
         #[serde(default)]
         rollback: Option<Change>,
+        /// For a rollback, the change at which it left the history of the files that it replaced.
+        #[serde(default)]
+        fork: Option<Change>,
     },
     /// The files are unchanged. `id` is `None` for an operation that wrote no order.
     Failed { id: Option<u64>, reason: Excerpt },

@@ -122,6 +122,15 @@ impl Version {
         self.last_change().map_or(0, |last| last.count)
     }
 
+    /// Returns the change that led this version to `position`; `None` if it has not come that far.
+    #[must_use]
+    pub fn change_at(&self, position: u64) -> Option<Change> {
+        // Writers follow each other, so this is the first one that has reached the position.
+        let reached = self.changes().filter(|change| change.count >= position);
+        let writer = reached.min_by_key(|change| change.count)?.writer;
+        Some(Change { writer, count: position })
+    }
+
     /// Returns `true` if this version contains a change.
     #[must_use]
     pub fn contains(&self, change: Change) -> bool {
