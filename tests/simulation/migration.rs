@@ -310,6 +310,35 @@ fn state_goes_to_another_node_while_the_backup_node_is_out_of_reach() {
     });
 }
 
+/// The host is lost before it notices that it reaches only one other node. That node hears of the
+/// first snapshot, so the agent would wait for the host unless the node also got the state.
+#[test]
+fn first_state_survives_a_host_that_reaches_only_one_other_node() {
+    each_seed("migration::first_state_survives", 0..200, |seed| {
+        let mut world = World::cluster(setup(seed, 5));
+        let agent = name("counter");
+        start(&mut world, stateful(&agent));
+        let host = host_of(&world, &agent);
+        // The first snapshot is then due before any heartbeat is overdue.
+        world.run_for(Duration::from_millis(600));
+        assert!(holders(&world, &agent).is_empty(), "seed {seed}");
+
+        let reachable = (host + 1 + usize::try_from(seed % 4).unwrap()) % 5;
+        let others = (0..5).filter(|&index| index != host && index != reachable);
+        world.cut(others.flat_map(|index| [(host, index), (index, host)]).collect());
+        assert!(world.call(host, &agent).is_some());
+        let is_stored = |world: &World| holders(world, &agent).contains(&host);
+        assert!(world.run_until(Duration::from_secs(2), is_stored), "seed {seed}");
+        world.run_for(Duration::from_millis(200));
+
+        world.power_off(host);
+        world.run_for(Duration::from_secs(10));
+
+        await_restart(&mut world, &agent)?;
+        check_count_at_least(&world, &agent, 1)
+    });
+}
+
 /// The observer misses that the restarted host reports its snapshot and then deletes it.
 #[test]
 fn new_agent_does_not_wait_for_the_deleted_state_of_its_namesake() {

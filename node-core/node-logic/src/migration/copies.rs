@@ -8,6 +8,7 @@
 //! instances and versions, until the agent is removed.
 
 mod fetch;
+mod spare;
 mod sweep;
 
 use std::{
@@ -50,6 +51,8 @@ pub(super) struct SnapshotCopies {
     backup_nodes: BackupNodes,
     /// Transfers to backup nodes.
     uploads: BTreeMap<Name, SnapshotUpload>,
+    /// Time at which each new state goes to further nodes, unless its backup node has it by then.
+    spares_due: BTreeMap<Name, Instant>,
     /// Transfers to nodes that requested a snapshot.
     serving: BTreeMap<(NodeId, TransferId), OutgoingTransfer>,
     /// Snapshots that this node is receiving as a backup node, by sender and transfer.
@@ -133,6 +136,7 @@ impl SnapshotCopies {
             unsynced: BTreeMap::new(),
             backup_nodes: BackupNodes::default(),
             uploads: BTreeMap::new(),
+            spares_due: BTreeMap::new(),
             serving: BTreeMap::new(),
             incoming: BTreeMap::new(),
             fetching: BTreeMap::new(),
@@ -240,6 +244,7 @@ impl SnapshotCopies {
         // If there is no room, nothing needs undoing: only stored snapshots are published or sent.
         self.store(name, Snapshot { version, state }, out);
         self.send_copy(name, view, out);
+        self.schedule_spare_copies(name, view);
     }
 
     /// Stores a snapshot; returns `true` if this or a later one is now stored.
@@ -336,12 +341,7 @@ impl SnapshotCopies {
             return;
         }
 
-        let id = new_transfer_id(out);
-        let mut sending = OutgoingTransfer::new(backup_node, id, snapshot.state.clone());
-        send(backup_node, MigrationMessage::StoreSnapshot { id, name: name.clone(), version }, out);
-        sending.advance(out);
-
-        let upload = SnapshotUpload { id, version, sending, last_confirmed: None };
+        let upload = start_upload(backup_node, name, snapshot, out);
         self.uploads.insert(name.clone(), upload);
     }
 
@@ -565,6 +565,8 @@ impl SnapshotCopies {
             self.restore_or_fetch(&name, epoch, failed, timeouts, view, out);
         }
 
+        self.send_spare_copies(view, out);
+
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
             self.sweep(view, out);
@@ -576,9 +578,20 @@ impl SnapshotCopies {
         let deadlines = self
             .fetching
             .values()
-            .map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT);
+            .map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT)
+            .chain(self.spares_due.values().copied());
         deadlines.fold(self.sweep_at + TIMER_SLACK, Instant::min)
     }
+}
+
+/// Asks the node `to` to store a snapshot, and sends the first chunks.
+fn start_upload(to: NodeId, name: &Name, snapshot: &Snapshot, out: &mut Outbox) -> SnapshotUpload {
+    let (id, version) = (new_transfer_id(out), snapshot.version);
+    let mut sending = OutgoingTransfer::new(to, id, snapshot.state.clone());
+    send(to, MigrationMessage::StoreSnapshot { id, name: name.clone(), version }, out);
+    sending.advance(out);
+
+    SnapshotUpload { id, version, sending, last_confirmed: None }
 }
 
 /// Returns the newest snapshot of `name` on a live node, and that node.

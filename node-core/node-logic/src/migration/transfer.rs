@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Chunk size in bytes; a gigabit link transfers a chunk in 2 ms.
-const CHUNK_SIZE: usize = 256 << 10;
+pub(super) const CHUNK_SIZE: usize = 256 << 10;
 /// Maximum number of unacknowledged bytes. This fills a gigabit link with a round trip of 30 ms.
 const WINDOW: usize = 4 << 20;
 
