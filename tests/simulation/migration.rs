@@ -339,6 +339,35 @@ fn first_state_survives_a_host_that_reaches_only_one_other_node() {
     });
 }
 
+/// The host sends its later snapshots to the node that ranks next after the backup node. If that
+/// node dropped its copy because of another spare, the host would send it again and again.
+#[test]
+fn one_spare_copy_stays_while_the_backup_node_is_out_of_reach() {
+    each_seed("migration::one_spare_copy_stays", 0..200, |seed| {
+        let (mut rehearsal, agent) = cluster_with_counter(seed, 5);
+        rehearsal.run_for(Duration::from_secs(3));
+        let host = host_of(&rehearsal, &agent);
+        let other_holder = |world: &World| {
+            let mut holders = holders(world, &agent);
+            holders.retain(|&index| index != host);
+            assert_eq!(holders.len(), 1, "seed {seed}: {holders:?}");
+            holders[0]
+        };
+        let backup_node = other_holder(&rehearsal);
+
+        let (mut world, _) = cluster_with_counter(seed, 5);
+        world.cut(vec![(host, backup_node), (backup_node, host)]);
+        world.run_for(Duration::from_secs(5));
+
+        let spare = other_holder(&world);
+        for _ in 0..100 {
+            world.run_for(Duration::from_millis(50));
+            assert_eq!(other_holder(&world), spare, "seed {seed}");
+        }
+        Ok(())
+    });
+}
+
 /// The observer misses that the restarted host reports its snapshot and then deletes it.
 #[test]
 fn new_agent_does_not_wait_for_the_deleted_state_of_its_namesake() {

@@ -66,6 +66,18 @@ pub(super) fn backup_node(name: &Name, host: NodeId, view: LocalView<'_>) -> Opt
     choose(name, host, view, |_| true)
 }
 
+/// Returns `true` if `node` would be chosen before `other` as the backup node for an agent on
+/// `host`.
+pub(super) fn is_preferred(
+    name: &Name,
+    host: NodeId,
+    node: NodeId,
+    other: NodeId,
+    view: LocalView<'_>,
+) -> bool {
+    choose(name, host, view, |candidate| candidate == node || candidate == other) == Some(node)
+}
+
 /// Returns `true` if a member may receive the state and the files of an agent.
 ///
 /// The agent's owner chooses which members to trust with them. A trusted member still declines

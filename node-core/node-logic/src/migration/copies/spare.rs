@@ -62,10 +62,12 @@ impl SnapshotCopies {
             return;
         };
 
+        let overdue: Vec<_> = view.membership.overdue(view.now).collect();
         let mut receivers = vec![upload.sending.to];
         for _ in 0..SPARE_COPIES {
             let is_receiver = |node| receivers.contains(&node);
-            let next = self.backup_nodes.choose(name, self.me, view, is_receiver);
+            let is_passed_over = |node| is_receiver(node) || overdue.contains(&node);
+            let next = self.backup_nodes.choose(name, self.me, view, is_passed_over);
             let Some(node) = next.filter(|&node| !is_receiver(node)) else {
                 return;
             };

@@ -9,7 +9,7 @@ use covey_types::ids::Name;
 
 use super::{SnapshotCopies, data_set_of, published_copies};
 use crate::{
-    migration::backup_nodes::backup_node,
+    migration::backup_nodes::{backup_node, is_preferred},
     outbox::Outbox,
     records::SnapshotVersion,
     supervision::{LocalView, status_of},
@@ -98,13 +98,18 @@ impl SnapshotCopies {
             return false;
         }
 
-        // A host always keeps its copy. Without one, holders of the same version could all drop
-        // theirs at once, each relying on the others, so only newer copies count then.
+        // Holders of the same version could all drop theirs at once, each relying on the others.
+        // Such a copy therefore counts only on the host, which always keeps it, or on a node that
+        // the host prefers to this one. Without a host, only newer copies count.
+        let outlasts_ours = |node| {
+            running_on
+                .is_some_and(|host| node == host || !is_preferred(name, host, self.me, node, view))
+        };
         let other_copies = published_copies(name, view)
             .into_iter()
             .filter(|copy| copy.node != self.me && view.membership.is_present(copy.node))
             .filter(|copy| {
-                copy.version > version || (copy.version == version && running_on.is_some())
+                copy.version > version || (copy.version == version && outlasts_ours(copy.node))
             });
         other_copies.count() >= 2
     }
