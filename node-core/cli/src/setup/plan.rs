@@ -158,6 +158,9 @@ fn describe_service(installation: &Installation<'_>) -> String {
         service.account.name,
         installation.data_folder().display()
     );
+    if !service.account.lingers() {
+        text.push_str("\nThat user's own background services then also run without a login.");
+    }
     if installation.source("covey-desktop").exists() {
         text.push_str(
             "\nCovey then opens in your browser instead of its own window. Say no if this\n\
