@@ -75,6 +75,11 @@ pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
     let make_kind: fn(&Packing<'_>) -> Result<(), Failure> = match (kind.as_str(), env::consts::OS)
     {
         ("" | "desktop", "linux" | "macos") => make_desktop,
+        // The packing would fail only after the build, which takes half an hour.
+        ("linux-x64" | "linux-arm64", "linux") if !packages::has_dpkg() => {
+            let reason = "build this archive on Debian or Ubuntu; it then runs on any Linux";
+            return Err(Failure::Unsupported(reason.to_owned()));
+        }
         ("linux-x64", "linux") => |packing| make_headless(Architecture::Amd64, packing),
         ("linux-arm64", "linux") => |packing| make_headless(Architecture::Arm64, packing),
         ("windows", "linux") => make_windows,
