@@ -90,7 +90,7 @@ impl GossipState {
             }
             SyncMessage::Busy { session } => {
                 self.sessions.on_answer(now, Some(session));
-                if self.sessions.state(now, from, session) == SyncState::Current {
+                if self.sessions.state(from, session) == SyncState::Current {
                     self.sessions.on_busy(now, from, out);
                 }
             }
@@ -98,13 +98,13 @@ impl GossipState {
                 self.sessions.on_answer(now, Some(session));
                 self.sessions.set_equal(from, false);
                 self.sessions.advance(from, session, SyncStep::Differ);
-                if self.continue_or_postpone(now, from, session, out) {
+                if self.continue_or_postpone(from, session, out) {
                     self.on_outline(from, session, &outline, events, out);
                 }
             }
             SyncMessage::Compare { session, digest } => {
                 self.sessions.advance(from, session, SyncStep::Compare);
-                if self.continue_or_postpone(now, from, session, out) {
+                if self.continue_or_postpone(from, session, out) {
                     self.send_missing(from, &digest, out);
                     let own_digest = self.digest_of(digest.groups, events);
                     send(from, SyncMessage::Lack(own_digest), out);
@@ -197,22 +197,16 @@ impl GossipState {
         send(from, SyncMessage::Compare { session, digest }, out);
     }
 
-    /// Returns `true` if the session is active on this node too. If this node is busy with another
-    /// peer, postpones the session instead.
-    fn continue_or_postpone(
-        &mut self,
-        now: Now,
-        peer: NodeId,
-        session: u64,
-        out: &mut Outbox,
-    ) -> bool {
-        match self.sessions.state(now, peer, session) {
+    /// Returns `true` if the session is active on this node too. If this node has given it up,
+    /// postpones it instead, so that the peer is free for others.
+    fn continue_or_postpone(&mut self, peer: NodeId, session: u64, out: &mut Outbox) -> bool {
+        match self.sessions.state(peer, session) {
             SyncState::Current => true,
-            SyncState::Busy => {
+            SyncState::Abandoned => {
                 self.postpone_session(peer, session, out);
                 false
             }
-            SyncState::Over => false,
+            SyncState::Replaced => false,
         }
     }
 

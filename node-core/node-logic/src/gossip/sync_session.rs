@@ -77,10 +77,10 @@ pub(super) enum SyncStep {
 pub(super) enum SyncState {
     /// The session is active.
     Current,
-    /// A session with another peer is active.
-    Busy,
-    /// The session has ended, or a later one with this peer is active.
-    Over,
+    /// This node has no session with the peer, who waits for it in vain.
+    Abandoned,
+    /// A later session with this peer has replaced the session.
+    Replaced,
 }
 
 impl SyncSessions {
@@ -255,11 +255,11 @@ impl SyncSessions {
     }
 
     /// Returns the state of session `number` with `peer`.
-    pub(super) fn state(&self, now: Now, peer: NodeId, number: u64) -> SyncState {
+    pub(super) fn state(&self, peer: NodeId, number: u64) -> SyncState {
         match self.current {
             Some(session) if session.peer == peer && session.number == number => SyncState::Current,
-            Some(session) if session.peer != peer && self.is_busy(now) => SyncState::Busy,
-            _ => SyncState::Over,
+            Some(session) if session.peer == peer => SyncState::Replaced,
+            _ => SyncState::Abandoned,
         }
     }
 

@@ -68,7 +68,7 @@ pub enum SyncMessage {
     },
     /// Reports equal hashes.
     Equal,
-    /// Reports an active session with another peer; the sender will offer a session later.
+    /// Declines or ends a session, as for one with another peer; the sender will offer one later.
     Busy { session: u64 },
     /// Reports different hashes, with the sender's hashes per group.
     Differ { session: u64, outline: StateOutline },

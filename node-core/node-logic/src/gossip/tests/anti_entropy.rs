@@ -316,6 +316,31 @@ fn late_answer_continues_its_sync_and_the_data_is_sent_once() {
     assert_eq!(transfers, 1);
 }
 
+/// The offer was held up in a broken link. Its receiver would refuse all other peers until its
+/// timeout, which such a link has stretched to seconds.
+#[test]
+fn peer_is_released_from_a_sync_that_has_been_given_up() {
+    let mut a = Replica::new(A);
+    let mut b = Replica::new(B);
+    b.claim("missed");
+    let no_events = BTreeMap::new();
+    a.gossip.schedule_sync(a.now, B, &no_events, &mut a.out);
+    let (_, late_offer) = a.take_messages().remove(0);
+    a.tick(1_001);
+    a.gossip.schedule_sync(a.now, C, &no_events, &mut a.out);
+    a.on_sync_message(C, SyncMessage::Equal);
+    a.take_messages();
+
+    b.on_sync_message(A, late_offer);
+    let (_, answer) = b.take_messages().remove(0);
+    a.on_sync_message(B, answer);
+
+    assert!(matches!(
+        a.take_messages()[..],
+        [(B, SyncMessage::Busy { session: 1 }), (B, SyncMessage::Offer { .. })]
+    ));
+}
+
 /// A benchmark measures the duration of a read; this test checks only that a read is local.
 #[test]
 fn read_sends_no_message() {
