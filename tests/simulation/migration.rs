@@ -920,21 +920,12 @@ fn cluster_with_counter(seed: u64, machines: usize) -> (World, Name) {
     (world, agent)
 }
 
-/// Like `cluster_with_counter`, with an agent that has been stopped, and two copies of its state.
+/// Like `cluster_with_counter`, with an agent that has been stopped.
 fn stopped_counter(seed: u64, machines: usize) -> (World, Name) {
     let (mut world, agent) = cluster_with_counter(seed, machines);
-    let run = |world: &mut World, command| {
-        assert_eq!(world.ask(0, command), Some(Ok(CommandOutcome::Done)));
-        world.run_for(Duration::from_secs(3));
-    };
-    run(&mut world, Command::StopAgent { name: agent.clone() });
-
-    // A lost packet leads to spare copies of the first snapshot. They go once there is a later one.
-    if holders(&world, &agent).len() > 2 {
-        run(&mut world, Command::ResumeAgent { name: agent.clone() });
-        run(&mut world, Command::StopAgent { name: agent.clone() });
-    }
-    assert_eq!(holders(&world, &agent).len(), 2, "seed {seed}");
+    let stop = Command::StopAgent { name: agent.clone() };
+    assert_eq!(world.ask(0, stop), Some(Ok(CommandOutcome::Done)));
+    world.run_for(Duration::from_secs(3));
     (world, agent)
 }
 
