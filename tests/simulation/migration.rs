@@ -368,6 +368,34 @@ fn one_spare_copy_stays_while_the_backup_node_is_out_of_reach() {
     });
 }
 
+/// The final snapshot is also the first one, and misses the backup node.
+#[test]
+fn spare_copies_of_a_stopped_agent_are_withdrawn_but_for_one() {
+    each_seed("migration::spare_copies_of_a_stopped", 0..200, |seed| {
+        let (mut rehearsal, agent) = cluster_with_counter(seed, 5);
+        rehearsal.run_for(Duration::from_secs(3));
+        let host = host_of(&rehearsal, &agent);
+        let backup_node = holders(&rehearsal, &agent)
+            .into_iter()
+            .find(|&index| index != host)
+            .unwrap();
+
+        let (mut world, _) = cluster_with_counter(seed, 5);
+        world.cut(vec![(host, backup_node), (backup_node, host)]);
+        let stop = Command::StopAgent { name: agent.clone() };
+        assert_eq!(world.ask(host, stop), Some(Ok(CommandOutcome::Done)));
+        world.run_for(Duration::from_secs(5));
+        assert_eq!(holders(&world, &agent).len(), 2, "seed {seed}");
+
+        world.power_off(host);
+        world.run_for(Duration::from_secs(10));
+        let resume = Command::ResumeAgent { name: agent.clone() };
+        assert_eq!(world.ask(backup_node, resume), Some(Ok(CommandOutcome::Done)));
+        await_restart(&mut world, &agent)?;
+        check_count_at_least(&world, &agent, 100)
+    });
+}
+
 /// The observer misses that the restarted host reports its snapshot and then deletes it.
 #[test]
 fn new_agent_does_not_wait_for_the_deleted_state_of_its_namesake() {

@@ -71,7 +71,8 @@ pub enum MigrationMessage {
     Failed { id: TransferId, reason: String },
     /// Requests the status of a transfer.
     Ask { id: TransferId },
-    /// Withdraws an offer; sent only before the whole state was sent.
+    /// Withdraws an offer before the whole state was sent, or the spare copy of a snapshot that
+    /// the transfer delivered.
     Cancel { id: TransferId },
     /// Asks the receiver to store a snapshot; its chunks follow.
     StoreSnapshot { id: TransferId, name: Name, version: SnapshotVersion },

@@ -23,6 +23,7 @@ use covey_types::{
     time::{Instant, Now},
 };
 
+use self::spare::SpareCopies;
 use crate::{
     message::{MigrationMessage, TransferId},
     migration::{
@@ -53,6 +54,10 @@ pub(super) struct SnapshotCopies {
     uploads: BTreeMap<Name, SnapshotUpload>,
     /// Time at which each new state goes to further nodes, unless its backup node has it by then.
     spares_due: BTreeMap<Name, Instant>,
+    /// Spare copies that this node has sent recently.
+    spares_sent: BTreeMap<Name, SpareCopies>,
+    /// Sender and transfer of each stored snapshot that has arrived since this node started.
+    origins: BTreeMap<Name, (NodeId, TransferId)>,
     /// Transfers to nodes that requested a snapshot.
     serving: BTreeMap<(NodeId, TransferId), OutgoingTransfer>,
     /// Snapshots that this node is receiving as a backup node, by sender and transfer.
@@ -137,6 +142,8 @@ impl SnapshotCopies {
             backup_nodes: BackupNodes::default(),
             uploads: BTreeMap::new(),
             spares_due: BTreeMap::new(),
+            spares_sent: BTreeMap::new(),
+            origins: BTreeMap::new(),
             serving: BTreeMap::new(),
             incoming: BTreeMap::new(),
             fetching: BTreeMap::new(),
@@ -261,6 +268,7 @@ impl SnapshotCopies {
         }
 
         self.bytes = total_bytes;
+        self.origins.remove(name);
         self.unwritten.push((name.clone(), snapshot.version));
         out.record(StoreRecord::Snapshot(name.clone(), Some(snapshot.clone())));
         self.snapshots.insert(name.clone(), snapshot);
@@ -279,6 +287,7 @@ impl SnapshotCopies {
         if let Some(snapshot) = self.snapshots.remove(name) {
             self.bytes -= snapshot.state.len();
             self.uploads.remove(name);
+            self.origins.remove(name);
             out.record(StoreRecord::Snapshot(name.clone(), None));
             publish_version(name, None, out);
         }
@@ -432,7 +441,12 @@ impl SnapshotCopies {
 
                 // Success needs no further response: the sender sees it in the version that this
                 // node publishes.
-                if !self.store(&name, snapshot, out) {
+                if self.has_at_least(&name, snapshot.version) {
+                    return;
+                }
+                if self.store(&name, snapshot, out) {
+                    self.origins.insert(name, (from, id));
+                } else {
                     self.refuse(now, from, name, out);
                 }
             }

@@ -428,7 +428,10 @@ impl Migration {
                 self.on_chunk(now, from, id, Chunk { at, total, bytes: &bytes.0 }, view, out);
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
-            MigrationMessage::Cancel { id } => self.incoming.on_cancel(from, id, out),
+            MigrationMessage::Cancel { id } => {
+                self.incoming.on_cancel(from, id, out);
+                self.copies.on_cancel(from, id, out);
+            }
             MigrationMessage::StoreSnapshot { id, name, version } => {
                 self.copies.on_store_request(from, id, name, version, out);
             }

@@ -7,13 +7,25 @@
 //! *hedged requests* (Dean and Barroso, "The Tail at Scale", 2013).
 //!
 //! This makes the wait rare, but cannot rule it out: the host may be lost before any copy arrives.
+//!
+//! While the agent runs, a node drops a spare copy by itself. Once the agent has stopped, the node
+//! cannot tell it from a copy that replaces an unreachable one, so the host withdraws it.
 
 use std::time::Duration;
 
-use covey_types::ids::Name;
+use covey_types::{
+    ids::{Name, NodeId},
+    time::Instant,
+};
 
 use super::{SnapshotCopies, published_copies, start_upload};
-use crate::{migration::transfer::CHUNK_SIZE, outbox::Outbox, supervision::LocalView};
+use crate::{
+    message::{MigrationMessage, TransferId},
+    migration::transfer::{CHUNK_SIZE, send},
+    outbox::Outbox,
+    records::SnapshotVersion,
+    supervision::LocalView,
+};
 
 /// Maximum number of spare copies. With the backup node, they reach every other computer in a
 /// cluster of five.
@@ -21,6 +33,19 @@ const SPARE_COPIES: usize = 3;
 /// Time to wait for the backup node's acknowledgement: several round trips on a LAN, but far less
 /// than the 200 ms after which TCP repeats a lost packet.
 const SPARE_DELAY: Duration = Duration::from_millis(10);
+/// Time during which the host tries to withdraw spare copies. One that outlasts it costs only its
+/// space, until the agent has a newer snapshot.
+const WITHDRAWAL_PERIOD: Duration = Duration::from_secs(10);
+
+/// Spare copies of one snapshot.
+#[derive(Debug)]
+pub(super) struct SpareCopies {
+    version: SnapshotVersion,
+    /// Receivers and their transfers, in the order in which they would replace the backup node.
+    transfers: Vec<(NodeId, TransferId)>,
+    /// End of the attempts to withdraw the copies.
+    pub(super) expires_at: Instant,
+}
 
 impl SnapshotCopies {
     /// Schedules spare copies of the snapshot of `name`, if it needs them.
@@ -57,23 +82,69 @@ impl SnapshotCopies {
     }
 
     /// Sends the snapshot of `name` to the nodes that would replace its backup node.
-    fn send_to_next_nodes(&self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
+    fn send_to_next_nodes(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let (Some(snapshot), Some(upload)) = (self.get(name), self.uploads.get(name)) else {
             return;
         };
 
         let overdue: Vec<_> = view.membership.overdue(view.now).collect();
-        let mut receivers = vec![upload.sending.to];
+        let mut transfers = Vec::new();
         for _ in 0..SPARE_COPIES {
-            let is_receiver = |node| receivers.contains(&node);
+            let is_receiver =
+                |node| node == upload.sending.to || transfers.iter().any(|&(to, _)| to == node);
             let is_passed_over = |node| is_receiver(node) || overdue.contains(&node);
             let next = self.backup_nodes.choose(name, self.me, view, is_passed_over);
             let Some(node) = next.filter(|&node| !is_receiver(node)) else {
-                return;
+                break;
             };
 
-            start_upload(node, name, snapshot, out);
-            receivers.push(node);
+            transfers.push((node, start_upload(node, name, snapshot, out).id));
+        }
+
+        let expires_at = view.now.at + WITHDRAWAL_PERIOD;
+        let spares = SpareCopies { version: snapshot.version, transfers, expires_at };
+        self.spares_sent.insert(name.clone(), spares);
+    }
+
+    /// Withdraws the spare copies of this node's snapshot `version` that are not needed for two
+    /// copies. The request may get lost, so it is repeated while a receiver publishes its copy.
+    pub(super) fn withdraw_spare_copies(
+        &self,
+        name: &Name,
+        version: SnapshotVersion,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        let Some(spares) = self.spares_sent.get(name).filter(|spares| spares.version == version)
+        else {
+            return;
+        };
+
+        let holders: Vec<NodeId> = published_copies(name, view)
+            .into_iter()
+            .filter(|copy| copy.version == version && view.membership.is_present(copy.node))
+            .map(|copy| copy.node)
+            .collect();
+        let stored_spares = spares.transfers.iter().filter(|(node, _)| holders.contains(node));
+
+        // If the backup node has missed the snapshot, the first spare copy takes its place.
+        let surplus = holders.len().saturating_sub(2);
+        for &(node, id) in stored_spares.rev().take(surplus) {
+            send(node, MigrationMessage::Cancel { id }, out);
+        }
+    }
+
+    /// Deletes the snapshot that the transfer `id` of the node `from` delivered, if it is still the
+    /// stored one. A node can thus withdraw only what it has sent itself.
+    pub(in crate::migration) fn on_cancel(
+        &mut self,
+        from: NodeId,
+        id: TransferId,
+        out: &mut Outbox,
+    ) {
+        let found = self.origins.iter().find(|(_, origin)| **origin == (from, id));
+        if let Some(name) = found.map(|(name, _)| name.clone()) {
+            self.drop_copy(&name, out);
         }
     }
 }

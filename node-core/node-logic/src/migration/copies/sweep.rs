@@ -20,6 +20,7 @@ impl SnapshotCopies {
     /// agents that run here or nowhere.
     pub(super) fn sweep(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         self.backup_nodes.expire(view.now.at);
+        self.spares_sent.retain(|_, spares| view.now.at < spares.expires_at);
         self.instances
             .retain(|name, _| status_of(view.gossip, self.me, name).is_some());
 
@@ -40,6 +41,8 @@ impl SnapshotCopies {
                 self.drop_copy(&name, out);
             } else if runs_here || self.has_last_copy(&name, version, view) {
                 self.send_copy(&name, view, out);
+            } else {
+                self.withdraw_spare_copies(&name, version, view, out);
             }
         }
     }
