@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_node_logic::{
-    Command, CommandError, CommandOutcome,
+    Command, CommandError, CommandOutcome, Input,
+    message::{Message, MigrationMessage, TransferId},
     migration::{ImmovableAgents, MoveState, Rebalance, RebalancePreview},
     node::NodeState,
     outbox::NameError,
-    records::ForwardingRecord,
+    records::{ForwardingRecord, Snapshot},
 };
 use covey_simulator::{
     World,
@@ -394,6 +395,33 @@ fn spare_copies_of_a_stopped_agent_are_withdrawn_but_for_one() {
         await_restart(&mut world, &agent)?;
         check_count_at_least(&world, &agent, 100)
     });
+}
+
+/// The host counts on every copy that a node has published.
+#[test]
+fn snapshot_that_arrives_before_the_news_of_its_agent_is_kept() {
+    let mut world = World::cluster(setup(1, 3));
+    let agent = name("counter");
+    let cut = world.isolate(&[2]);
+    let pin = Some(world.id(0));
+    let start = Command::StartAgent { spec: Box::new(stateful(&agent)), pin, replace: false };
+    assert_eq!(world.ask(0, start), Some(Ok(CommandOutcome::Done)));
+    assert!(world.run_until(Duration::from_secs(20), |world| running_count(world, &agent) == 1));
+    assert!(world.call(0, &agent).is_some());
+    world.run_for(Duration::from_secs(2));
+    let snapshot = world.machine(0).disk.snapshots[&agent].clone();
+
+    deliver_snapshot(&mut world, 0, 2, &agent, snapshot);
+    world.run_for(Duration::from_secs(5));
+
+    assert!(world.agent(2, &agent).is_none());
+    assert!(holders(&world, &agent).contains(&2));
+
+    // The node never sees the agent, and still learns that the snapshot is obsolete.
+    let removal = Command::RemoveAgent { name: agent.clone() };
+    assert_eq!(world.ask(0, removal), Some(Ok(CommandOutcome::Done)));
+    world.restore_link(cut);
+    assert!(world.run_until(Duration::from_secs(30), |world| holders(world, &agent).is_empty()));
 }
 
 /// The observer misses that the restarted host reports its snapshot and then deletes it.
@@ -963,6 +991,19 @@ fn holders(world: &World, agent: &Name) -> Vec<usize> {
     running
         .filter(|&index| world.machine(index).disk.snapshots.contains_key(agent))
         .collect()
+}
+
+/// Passes a snapshot from one machine to another, whether they are connected or not.
+fn deliver_snapshot(world: &mut World, from: usize, to: usize, agent: &Name, snapshot: Snapshot) {
+    let (from, id) = (world.id(from), TransferId(1));
+    let total = u32::try_from(snapshot.state.len()).unwrap();
+    let messages = [
+        MigrationMessage::StoreSnapshot { id, name: agent.clone(), version: snapshot.version },
+        MigrationMessage::Chunk { id, at: 0, total, bytes: snapshot.state },
+    ];
+    for message in messages {
+        world.send_input(to, Input::Message { from, message: Message::Migration(message) });
+    }
 }
 
 fn start(world: &mut World, spec: AgentSpec) {

@@ -56,8 +56,8 @@ pub(super) struct SnapshotCopies {
     spares_due: BTreeMap<Name, Instant>,
     /// Spare copies that this node has sent recently.
     spares_sent: BTreeMap<Name, SpareCopies>,
-    /// Sender and transfer of each stored snapshot that has arrived since this node started.
-    origins: BTreeMap<Name, (NodeId, TransferId)>,
+    /// Origin of each stored snapshot that has arrived since this node started.
+    origins: BTreeMap<Name, SnapshotOrigin>,
     /// Transfers to nodes that requested a snapshot.
     serving: BTreeMap<(NodeId, TransferId), OutgoingTransfer>,
     /// Snapshots that this node is receiving as a backup node, by sender and transfer.
@@ -94,6 +94,15 @@ struct IncomingSnapshot {
     name: Name,
     version: SnapshotVersion,
     receiving: IncomingTransfer,
+}
+
+/// Transfer that delivered a stored snapshot.
+#[derive(Debug)]
+struct SnapshotOrigin {
+    sender: NodeId,
+    id: TransferId,
+    /// Whether the snapshot's agent is unknown here, perhaps only because its news is late.
+    awaits_agent: bool,
 }
 
 /// Snapshot that a member has on its disk. Ordered by version, so `max` finds the newest.
@@ -409,7 +418,7 @@ impl SnapshotCopies {
         out: &mut Outbox,
     ) {
         if self.incoming.contains_key(&(from, id)) {
-            self.on_backup_chunk(view.now, from, id, chunk, out);
+            self.on_backup_chunk(from, id, chunk, view, out);
         } else {
             self.on_fetched_chunk(view.now, from, id, chunk, out);
         }
@@ -418,10 +427,10 @@ impl SnapshotCopies {
     /// Handles a chunk of a snapshot that this node is to store as a backup node.
     fn on_backup_chunk(
         &mut self,
-        now: Now,
         from: NodeId,
         id: TransferId,
         chunk: Chunk<'_>,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) {
         let Some(incoming) = self.incoming.get_mut(&(from, id)) else {
@@ -444,10 +453,16 @@ impl SnapshotCopies {
                 if self.has_at_least(&name, snapshot.version) {
                     return;
                 }
-                if self.store(&name, snapshot, out) {
-                    self.origins.insert(name, (from, id));
-                } else {
-                    self.refuse(now, from, name, out);
+                let awaits_agent = data_set_of(&name, view) != Some(snapshot.version.data_set);
+                if !self.store(&name, snapshot, out) {
+                    self.refuse(view.now, from, name, out);
+                    return;
+                }
+
+                self.origins
+                    .insert(name, SnapshotOrigin { sender: from, id, awaits_agent });
+                if awaits_agent {
+                    out.internal_event(InternalEvent::Outdated(from));
                 }
             }
         }

@@ -202,6 +202,7 @@ impl Migration {
             InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
                 self.on_intent(name, view, out);
             }
+            InternalEvent::Synced(node) => self.copies.on_synced(*node),
             InternalEvent::SharedChanged(SharedKey::Freeze) => self.on_freeze(now, view),
             InternalEvent::SharedChanged(SharedKey::Scheduling(node)) => {
                 self.on_scheduling(now, *node, view, out);

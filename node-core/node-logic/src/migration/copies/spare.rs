@@ -142,7 +142,10 @@ impl SnapshotCopies {
         id: TransferId,
         out: &mut Outbox,
     ) {
-        let found = self.origins.iter().find(|(_, origin)| **origin == (from, id));
+        let found = self
+            .origins
+            .iter()
+            .find(|(_, origin)| origin.sender == from && origin.id == id);
         if let Some(name) = found.map(|(name, _)| name.clone()) {
             self.drop_copy(&name, out);
         }

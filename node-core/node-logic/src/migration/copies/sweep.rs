@@ -5,7 +5,7 @@
 //! the agent and on its backup node. The snapshot of an agent that runs nowhere stays on at least
 //! two nodes.
 
-use covey_types::ids::Name;
+use covey_types::ids::{Name, NodeId};
 
 use super::{SnapshotCopies, data_set_of, published_copies};
 use crate::{
@@ -33,6 +33,10 @@ impl SnapshotCopies {
         for (name, version) in versions {
             // Only a removal ends a state. An update that keeps none may yet be rolled back.
             let is_current = data_set_of(&name, view) == Some(version.data_set);
+            if self.awaits_agent(&name, is_current, view) {
+                continue;
+            }
+
             let runs_here = status_of(view.gossip, self.me, &name)
                 .is_some_and(|status| status.epoch == version.epoch);
 
@@ -44,6 +48,26 @@ impl SnapshotCopies {
             } else {
                 self.withdraw_spare_copies(&name, version, view, out);
             }
+        }
+    }
+
+    /// Returns `true` while a snapshot may belong to an agent of which this node has yet to hear.
+    /// Such an agent looks like a removed one, but its host counts on this copy.
+    fn awaits_agent(&mut self, name: &Name, is_current: bool, view: LocalView<'_>) -> bool {
+        let Some(origin) = self.origins.get_mut(name) else {
+            return false;
+        };
+
+        if is_current || view.roster.role(origin.sender).is_none() {
+            origin.awaits_agent = false;
+        }
+        origin.awaits_agent
+    }
+
+    /// Notes that this node knows all that `node` knows, and so the agents of its snapshots.
+    pub(in crate::migration) fn on_synced(&mut self, node: NodeId) {
+        for origin in self.origins.values_mut().filter(|origin| origin.sender == node) {
+            origin.awaits_agent = false;
         }
     }
 
