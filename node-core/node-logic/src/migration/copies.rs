@@ -448,11 +448,14 @@ impl SnapshotCopies {
                 self.incoming.remove(&(from, id));
                 send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
 
-                // Success needs no further response: the sender sees it in the version that this
-                // node publishes.
+                // A copy that is already stored keeps its origin, so that this sender cannot
+                // withdraw it.
                 if self.has_at_least(&name, snapshot.version) {
                     return;
                 }
+
+                // Success needs no further response: the sender sees it in the version that this
+                // node publishes.
                 let awaits_agent = data_set_of(&name, view) != Some(snapshot.version.data_set);
                 if !self.store(&name, snapshot, out) {
                     self.refuse(view.now, from, name, out);
