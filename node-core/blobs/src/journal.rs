@@ -5,12 +5,15 @@
 //! names the trees. Only the last state counts. At a *checkpoint*, the caller keeps the trees that
 //! it still needs, writes its state elsewhere, and clears the journal.
 //!
-//! A record is the BLAKE3 hash of its body, the body's length in four bytes, big-endian, and the
-//! body. Nothing is appended after a crash or a failed write, so only the last record can be torn.
+//! Nothing is appended after a crash or a failed write, so only the last record can be torn. A
+//! recovery that finds damage keeps a copy of the file, and the store reports that copy until a
+//! person deletes it.
 //!
-//! The bodies are consecutive parts of one Zstandard stream (RFC 8878). A record mostly repeats the
-//! one before it: the state, the pages, and the last chunk of a growing file. It thus takes little
-//! more than the bytes that a program has really changed.
+//! The bodies of the records are consecutive parts of one Zstandard stream (RFC 8878). A record
+//! mostly repeats the one before it: the state, the pages, and the last chunk of a growing file. It
+//! thus takes little more than the bytes that a program has really changed.
+
+mod records;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -21,7 +24,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_os::folder;
+use covey_os::{folder, volume};
 use covey_types::{ContentId, content::ObjectId, wire};
 use serde::{Deserialize, Serialize};
 use zstd::stream::{
@@ -29,6 +32,8 @@ use zstd::stream::{
     write::{Decoder, Encoder},
 };
 
+pub use self::records::JournalDamage;
+use self::records::{Records, frame};
 use crate::{Bytes, ContentError, ContentStore, Delta, TreePin, index::Class, store::hash};
 
 /// Uncompressed length in bytes from which a journal needs a checkpoint. A recovery reads all of it
@@ -57,10 +62,31 @@ pub struct Journal {
     is_linked: bool,
     /// Objects in the file.
     objects: BTreeSet<ObjectId>,
+    /// Damage that a recovery has found since the checkpoint.
+    damage: Option<JournalDamage>,
     /// Trees of the last state.
     pins: Vec<TreePin>,
     /// Former contents of the file that a guard may still protect, the oldest first.
     cleared: VecDeque<ClearedObjects>,
+}
+
+/// Journal in which a recovery has found damage.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DamagedJournal {
+    pub owner: String,
+    /// Copy of the file as it was found.
+    pub copy: PathBuf,
+    pub damage: JournalDamage,
+}
+
+impl ContentStore {
+    /// Returns the damaged journals whose copies still exist. Touches the disk only if there are any.
+    #[must_use]
+    pub fn damaged_journals(&self) -> Vec<DamagedJournal> {
+        let mut journals = self.0.damaged_journals.lock();
+        journals.retain(|_, journal| journal.copy.exists());
+        journals.values().cloned().collect()
+    }
 }
 
 /// Zstandard stream that remembers the last mebibyte, which is several ordinary records.
@@ -99,6 +125,7 @@ impl Journal {
             is_sealed: false,
             is_linked: false,
             objects: BTreeSet::new(),
+            damage: None,
             pins: Vec::new(),
             cleared: VecDeque::new(),
         }
@@ -187,13 +214,18 @@ impl Journal {
     /// Returns the last state if its revision is later than `checkpoint`. Its trees get back the
     /// objects that a power failure has lost or torn, even beyond the quota, and are pinned.
     ///
+    /// After [damage](Self::damage), this is the last state that can still be read.
+    ///
     /// # Errors
     ///
-    /// I/O errors. The file is unchanged, and the call may be repeated.
+    /// I/O errors. No usable record is lost, and the call may be repeated.
     pub fn recover(&mut self, checkpoint: u64) -> Result<Option<Vec<u8>>, ContentError> {
+        let file = read_file(&self.path)?;
+        let records = Records::read(&file);
+        self.quarantine_damage(&file, &records)?;
+
         let mut objects = BTreeMap::new();
-        let last =
-            read_records(&self.path, |object| drop(objects.insert(hash(&object.0), object)))?;
+        let last = decode(&records, |object| drop(objects.insert(hash(&object.0), object)))?;
         let Some(last) = last.filter(|record| record.revision > checkpoint) else {
             return Ok(None);
         };
@@ -218,13 +250,58 @@ impl Journal {
         Ok(Some(last.state.0))
     }
 
+    /// Returns the damage that [`Self::recover`] has found since the last checkpoint.
+    #[must_use]
+    pub fn damage(&self) -> Option<JournalDamage> {
+        self.damage
+    }
+
+    /// Replaces a damaged `file` by its usable `records`, and keeps a copy of it. Reports that copy
+    /// to the store, or else one from before the restart.
+    fn quarantine_damage(&mut self, file: &[u8], records: &Records<'_>) -> io::Result<()> {
+        let copy = self.path.with_extension("damaged");
+        let damage = if let Some(damage) = records.damage {
+            tracing::warn!(owner = self.owner, %damage, "journal is damaged");
+            self.is_sealed = true;
+            self.damage = Some(damage);
+            volume::replace(&copy, file)?;
+            volume::replace(&self.path, &records.to_file())?;
+            damage
+        } else if let Ok(copied) = fs::read(&copy)
+            && let Some(damage) = Records::read(&copied).damage
+        {
+            damage
+        } else {
+            return Ok(());
+        };
+
+        let journal = DamagedJournal { owner: self.owner.clone(), copy, damage };
+        self.store
+            .0
+            .damaged_journals
+            .lock()
+            .insert(self.owner.clone(), journal);
+        Ok(())
+    }
+
     /// Returns the last state in the journal at `path`, which may be in use. Changes nothing.
     ///
     /// # Errors
     ///
-    /// I/O errors, also for an intact record that this version cannot decode.
+    /// I/O errors, also for an intact record that this version cannot decode. Damage is an
+    /// error that wraps a [`JournalDamage`].
     pub fn last_state(path: &Path) -> io::Result<Option<Vec<u8>>> {
-        Ok(read_records(path, drop)?.map(|record| record.state.0))
+        let read = || {
+            let file = read_file(path)?;
+            let records = Records::read(&file);
+            match records.damage {
+                Some(damage) => Err(io::Error::new(ErrorKind::InvalidData, damage)),
+                None => Ok(decode(&records, drop)?.map(|record| record.state.0)),
+            }
+        };
+
+        // A checkpoint that overtakes the read looks like damage, but real damage stays.
+        read().or_else(|_| read())
     }
 
     /// Moves those `objects` to the store that `tree` lacks there.
@@ -276,6 +353,7 @@ impl Journal {
     pub fn clear(&mut self) -> Result<(), ContentError> {
         let had_pins = !mem::take(&mut self.pins).is_empty();
         self.is_sealed = false;
+        self.damage = None;
         self.length = 0;
         self.compressor = None;
         let size = mem::take(&mut self.plain_length);
@@ -338,23 +416,19 @@ impl fmt::Debug for Compressor {
     }
 }
 
-/// Puts the checksum and the length before the body of a record.
-fn frame(body: &[u8]) -> io::Result<Vec<u8>> {
-    let length = u32::try_from(body.len()).map_err(io::Error::other)?;
-    Ok([hash(body).0.as_slice(), length.to_be_bytes().as_slice(), body].concat())
+/// Reads the file of a journal, which is missing until the first record.
+fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+    match fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        bytes => bytes,
+    }
 }
 
-/// Passes the objects of all intact records at `path` to `on_object`, and returns the last record.
-fn read_records(path: &Path, mut on_object: impl FnMut(Bytes)) -> io::Result<Option<Record>> {
-    let bytes = match fs::read(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        bytes => bytes?,
-    };
-
+/// Passes the objects of all `records` to `on_object`, and returns the last record.
+fn decode(records: &Records<'_>, mut on_object: impl FnMut(Bytes)) -> io::Result<Option<Record>> {
     let mut last = None;
-    let mut rest = bytes.as_slice();
     let mut decoder = Decoder::new(Vec::new())?;
-    while let Some((body, after)) = split_record(rest) {
+    for body in records.bodies() {
         decoder.write_all(body)?;
         decoder.flush()?;
         let plain = mem::take(decoder.get_mut());
@@ -362,16 +436,7 @@ fn read_records(path: &Path, mut on_object: impl FnMut(Bytes)) -> io::Result<Opt
         let mut record: Record = wire::from_bytes(&plain).map_err(io::Error::other)?;
         record.objects.0.drain(..).for_each(&mut on_object);
         last = Some(record);
-        rest = after;
     }
 
     Ok(last)
-}
-
-/// Returns the body of the first record, and the bytes after it; `None` if the record is torn.
-fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (checksum, rest) = bytes.split_first_chunk::<32>()?;
-    let (length, rest) = rest.split_first_chunk::<4>()?;
-    let (body, rest) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*length)).ok()?)?;
-    (hash(body).0 == *checksum).then_some((body, rest))
 }

@@ -109,7 +109,7 @@ pub use file_proxy::outside::OutsideFiles;
 pub use fingerprints::FolderFingerprints;
 pub use in_place::{PlaceUpdate, TreeOrigin};
 pub use install::Installation;
-pub use journal::Journal;
+pub use journal::{DamagedJournal, Journal, JournalDamage};
 pub use links::LinkSearch;
 pub use listing::{FileChange, FileInfo, FileKind};
 pub use location::StoreLocation;

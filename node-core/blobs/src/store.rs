@@ -10,7 +10,7 @@
 mod write_buffer;
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     fs::{self, File},
     io::{self, ErrorKind, Write as _},
     path::{Path, PathBuf},
@@ -26,7 +26,7 @@ use parking_lot::{Mutex, MutexGuard, RwLock};
 
 use self::write_buffer::WriteBuffer;
 use crate::{
-    ContentError, StoreLocation, disk,
+    ContentError, DamagedJournal, StoreLocation, disk,
     index::{Class, Index, SHARD_LEN},
     record::FolderRecord,
 };
@@ -69,6 +69,8 @@ pub(crate) struct StoreInner {
     guards: Mutex<BTreeSet<u64>>,
     /// Last known state of each folder that was scanned or updated, the most recent first.
     pub(crate) records: Mutex<VecDeque<Arc<FolderRecord>>>,
+    /// Damaged journals by owner. They are not in the index, whose lock can be held for long.
+    pub(crate) damaged_journals: Mutex<BTreeMap<String, DamagedJournal>>,
 }
 
 /// Guard of an operation in progress. Eviction spares all objects that were used since the guard
@@ -110,6 +112,7 @@ impl ContentStore {
             last_cache_trim: AtomicU64::default(),
             guards: Mutex::default(),
             records: Mutex::default(),
+            damaged_journals: Mutex::default(),
         };
         Ok(Self(Arc::new(inner), ReadEffect::Use))
     }

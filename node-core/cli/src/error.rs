@@ -76,7 +76,7 @@ pub(super) enum CliError {
     #[error("Covey did not start")]
     Start(#[from] StartError),
     /// The check of a data folder has failed.
-    #[error("this version of Covey can't use the data folder, and changed nothing in it")]
+    #[error("{}", check_summary(.0))]
     Check(#[from] FolderCheckError),
     /// A damaged database could not be moved aside.
     #[error(transparent)]
@@ -87,6 +87,15 @@ pub(super) enum CliError {
     /// The node stopped on an error.
     #[error("Covey stopped")]
     Stopped(#[source] std::sync::Arc<covey_node::driver::StopCause>),
+}
+
+/// Blames the version only for a failed check that another version could pass.
+fn check_summary(error: &FolderCheckError) -> &'static str {
+    if error.is_damage() {
+        "the data folder is damaged; check the disk, and see the guide \"Recover from disk errors\""
+    } else {
+        "this version of Covey can't use the data folder, and changed nothing in it"
+    }
 }
 
 impl CliError {

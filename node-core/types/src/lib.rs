@@ -28,6 +28,7 @@ pub mod attestation;
 pub mod audience;
 pub mod backup;
 pub mod certificate;
+pub mod checksummed_log;
 pub mod content;
 pub mod credits;
 pub mod disk_fault;

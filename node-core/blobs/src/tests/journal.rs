@@ -22,7 +22,7 @@ fn torn_tail_leaves_the_previous_state() {
         |bytes, start| bytes.truncate(start + 10),
         |bytes, _| bytes.truncate(bytes.len() - 1),
         |bytes, start| bytes[start..].fill(0),
-        |bytes, start| bytes[start + 5_000] ^= 1,
+        |bytes, start| bytes[start + 5_000..start + 7_000].fill(0),
     ];
 
     for tear in tears {
@@ -36,11 +36,73 @@ fn torn_tail_leaves_the_previous_state() {
 
         assert_eq!(disk.cut_power(), Some(vec![1]));
         assert_eq!(disk.store.verify(tree).unwrap(), []);
+        assert_eq!(disk.store.damaged_journals(), []);
         assert!(!disk.journal.append(2, vec![2], &[tree]).unwrap());
 
         disk.checkpoint(tree);
         disk.commit(3);
         assert_eq!(disk.cut_power(), Some(vec![3]));
+    }
+}
+
+#[test]
+fn flipped_bit_is_repaired_and_reported() {
+    // The bytes belong to the hash, the length, and the body.
+    for (hit, offset) in [(0, 40), (1, 3), (1, 34), (1, 40), (2, 33), (2, 40)] {
+        let mut disk = Disk::new();
+        let mut starts = Vec::new();
+        let mut tree = None;
+        for revision in 1..=3 {
+            starts.push(fs::read(disk.folder.path().join("journal")).map_or(0, |file| file.len()));
+            write(&disk.files, "row", bytes(revision.into(), 100));
+            tree = Some(snapshot(&disk.store, disk.files.path()).content);
+            let trees = tree.as_slice();
+            assert!(disk.journal.append(revision.into(), vec![revision], trees).unwrap());
+        }
+        let mut file = disk.read_journal();
+        file[starts[hit] + offset] ^= 1;
+        write(&disk.folder, "journal", file);
+
+        assert_eq!(disk.cut_power(), Some(vec![3]), "record {hit}, byte {offset}");
+
+        assert_eq!(disk.store.verify(tree.unwrap()).unwrap(), []);
+        assert_eq!(disk.store.damaged_journals()[0].damage, JournalDamage::Repaired);
+    }
+}
+
+#[test]
+fn lost_records_are_reported_until_the_copy_is_deleted() {
+    // Only the intact record behind a blank sector shows that it is not the torn end.
+    for (commits, filler) in [(3, 0), (2, 0xa5)] {
+        let mut disk = Disk::new();
+        let path = disk.folder.path().join("journal");
+        let tree = disk.commit(1);
+        let start = disk.read_journal().len();
+        for revision in 2..=commits {
+            disk.commit(revision);
+        }
+        let mut file = disk.read_journal();
+        file[start + 5_000..start + 7_000].fill(filler);
+        write(&disk.folder, "journal", &file);
+
+        assert!(
+            Journal::last_state(&path)
+                .unwrap_err()
+                .downcast::<JournalDamage>()
+                .is_ok()
+        );
+        assert_eq!(disk.cut_power(), Some(vec![1]));
+        assert_eq!(disk.journal.damage(), Some(JournalDamage::LostRecords));
+        assert_eq!(Journal::last_state(&path).unwrap(), Some(vec![1]));
+
+        disk.checkpoint(tree);
+        disk.cut_power();
+        let [journal] = disk.store.damaged_journals().try_into().unwrap();
+        assert_eq!((&*journal.owner, journal.damage), ("db", JournalDamage::LostRecords));
+        assert_eq!(fs::read(&journal.copy).unwrap(), file);
+
+        fs::remove_file(journal.copy).unwrap();
+        assert_eq!(disk.store.damaged_journals(), []);
     }
 }
 

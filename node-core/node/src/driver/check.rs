@@ -10,8 +10,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use covey_blobs::JournalDamage;
 use covey_cluster_logic::settings::Values;
-use covey_database::Rehearsal;
+use covey_database::{Rehearsal, StoreError};
 use covey_net::{NetError, Network};
 use covey_os::profile::IDENTITY;
 use covey_raft::{ConsensusError, RaftGroupId};
@@ -32,7 +33,7 @@ pub enum FolderCheckError {
     #[error(transparent)]
     Start(#[from] StartError),
     /// Keep the version that wrote the file, which also repairs or reports damage.
-    #[error("it can't read {}", path.display())]
+    #[error("can't read {}", path.display())]
     File { path: PathBuf, source: io::Error },
     /// See `File`.
     #[error(transparent)]
@@ -40,6 +41,22 @@ pub enum FolderCheckError {
     /// Free some space, or set `TMPDIR`.
     #[error("the check can't copy files to {}; choose another folder with TMPDIR", path.display())]
     Scratch { path: PathBuf, source: io::Error },
+}
+
+impl FolderCheckError {
+    /// Returns `true` if stored data is damaged, so that no other version could read it either.
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
+        match self {
+            Self::Start(error) => matches!(error, StartError::Store(StoreError::Damaged { .. })),
+            Self::File { source, .. } => {
+                source.get_ref().is_some_and(|cause| cause.is::<JournalDamage>())
+            }
+            // The value has a valid checksum, so the version that wrote it may well decode it.
+            Self::Raft(ConsensusError::Damaged { .. }) | Self::Scratch { .. } => false,
+            Self::Raft(error) => error.is_damage(),
+        }
+    }
 }
 
 /// Checks whether a node could start with `options`, once no other node uses its folder and ports.

@@ -56,6 +56,8 @@ impl ShellProblems {
 
         let mut problems = disk::problems(me, parts);
         problems.extend(snapshots::problems(&parts.content.damaged()));
+        let damaged_journals = parts.content.store().damaged_journals();
+        problems.extend(damaged_journals.iter().filter_map(snapshots::journal_problem));
         problems.extend(leftovers::problems(&parts.host.leftovers().held()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));

@@ -183,6 +183,30 @@ async fn check_passes_beside_a_node_and_names_an_unreadable_file() {
     check_folder(&options).await.unwrap();
 }
 
+#[tokio::test]
+async fn check_tells_damaged_logs_from_another_version() {
+    let dir = Scratch::new("check-damage");
+    let options = isolated_options(&dir);
+    let node = start(options.clone()).await.unwrap();
+    let group = node.parts.consensus.wait_for_group().await.unwrap().group_id();
+    node.stop("test").await;
+    std::fs::create_dir_all(dir.0.join("data/notes")).unwrap();
+    let bad_record = [&[1; 32][..], &[0, 0, 0, 1], &[1]].concat();
+
+    // The check reaches each of these files before the previous one.
+    for (name, bytes, is_damage) in [
+        (format!("group/{group}/log"), b"damaged".to_vec(), true),
+        ("data/notes/journal".to_owned(), bad_record, true),
+        ("data/notes/catalog.json".to_owned(), b"7".to_vec(), false),
+    ] {
+        std::fs::write(dir.0.join(&name), bytes).unwrap();
+
+        let error = check_folder(&options).await.unwrap_err();
+
+        assert_eq!(error.is_damage(), is_damage, "{name}: {error:?}");
+    }
+}
+
 /// Returns the options of a node without discovery.
 fn isolated_options(dir: &Scratch) -> StartOptions {
     StartOptions {

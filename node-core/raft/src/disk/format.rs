@@ -21,6 +21,8 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
+use covey_types::checksummed_log::{self, Framing, LogPart};
+
 use super::LogWrite;
 use crate::types::RaftId;
 
@@ -65,11 +67,40 @@ pub(crate) struct Content<'a> {
     pub(super) last_record: Range<usize>,
 }
 
-/// Record whose seal is intact.
+/// Fields of a record.
 struct Record<'a> {
     tag: Tag,
     number: u64,
     writes: &'a [u8],
+}
+
+/// Layout of the records in the file with `tag`.
+struct RecordFraming {
+    tag: Tag,
+}
+
+impl Framing for RecordFraming {
+    fn record_len(&self, bytes: &[u8]) -> Option<usize> {
+        const HEADER_LEN: usize = size_of::<Tag>() + 2 * size_of::<u64>();
+
+        let writes_len = u64::from_be_bytes(*bytes.get(..HEADER_LEN)?.last_chunk()?);
+        usize::try_from(writes_len).ok()?.checked_add(HEADER_LEN + SEAL_LEN)
+    }
+
+    fn body<'a>(&self, mut record: &'a [u8]) -> Option<&'a [u8]> {
+        let fields_len = record.len().checked_sub(SEAL_LEN)?;
+        take_sealed(&mut record, |fields| fields.split_off(..fields_len))
+    }
+
+    fn is_plausible(&self, record: &[u8]) -> bool {
+        record.starts_with(&self.tag)
+    }
+
+    /// The header file reveals damage to the last record, so any bytes may pass as torn here, unless
+    /// a further record begins in them.
+    fn is_torn(&self, tail: &[u8], _offset: usize) -> bool {
+        !tail.windows(self.tag.len()).skip(1).any(|bytes| bytes == self.tag)
+    }
 }
 
 impl Preamble {
@@ -106,30 +137,30 @@ impl<'a> Content<'a> {
         let mut rest = file;
         Preamble::take(&mut rest)?;
 
-        let mut start = file.len() - rest.len();
-        let mut record = take_record(&mut rest)?;
-        let first_end = file.len() - rest.len();
-        let mut content = Self { tag: record.tag, first_end, ..Self::default() };
+        let tag = *rest.first_chunk()?;
+        let mut content = Self { tag, ..Self::default() };
+        let mut last_number: Option<u64> = None;
 
-        loop {
-            content.apply(record.writes)?;
-            content.commits = record.number;
-            content.last_record = start..file.len() - rest.len();
-            start = content.last_record.end;
-
-            let Some(next) = take_record(&mut rest) else { break };
-            if next.tag != content.tag || Some(next.number) != content.commits.checked_add(1) {
+        for part in checksummed_log::read(RecordFraming { tag }, file, file.len() - rest.len()) {
+            let LogPart::Record { span, mut body } = part else {
+                return None;
+            };
+            let record = take_fields(&mut body)?;
+            let is_next = last_number.is_none_or(|last| last.checked_add(1) == Some(record.number));
+            if record.tag != tag || !is_next {
                 return None;
             }
-            record = next;
+
+            if last_number.replace(record.number).is_none() {
+                content.first_end = span.end;
+            }
+            content.apply(record.writes)?;
+            content.last_record = span;
         }
 
-        // The tag of the torn record itself is skipped.
-        let has_later_record = rest
-            .windows(content.tag.len())
-            .skip(1)
-            .any(|bytes| bytes == content.tag);
-        (!has_later_record).then_some(content)
+        // The first record is written together with the file, so it cannot be torn.
+        content.commits = last_number?;
+        Some(content)
     }
 
     /// Encodes a log file with this content in a single record.
@@ -236,13 +267,13 @@ fn seal(mut fields: Vec<u8>) -> Vec<u8> {
     fields
 }
 
-/// Takes the fields that `take_fields` reads, and their seal. Takes nothing unless they are intact.
+/// Takes the fields that `read` takes, and their seal. Takes nothing unless they are intact.
 fn take_sealed<'a, T>(
     bytes: &mut &'a [u8],
-    take_fields: impl FnOnce(&mut &'a [u8]) -> Option<T>,
+    read: impl FnOnce(&mut &'a [u8]) -> Option<T>,
 ) -> Option<T> {
     let mut rest = *bytes;
-    let value = take_fields(&mut rest)?;
+    let value = read(&mut rest)?;
     let fields = bytes.get(..bytes.len() - rest.len())?;
 
     let seal = take_array::<SEAL_LEN>(&mut rest)?;
@@ -254,11 +285,10 @@ fn take_sealed<'a, T>(
     Some(value)
 }
 
-fn take_record<'a>(bytes: &mut &'a [u8]) -> Option<Record<'a>> {
-    take_sealed(bytes, |fields| {
-        let tag = take_array(fields)?;
-        Some(Record { tag, number: take_number(fields)?, writes: take_bytes(fields)? })
-    })
+/// Takes the fields of a record, without its seal.
+fn take_fields<'a>(bytes: &mut &'a [u8]) -> Option<Record<'a>> {
+    let tag = take_array(bytes)?;
+    Some(Record { tag, number: take_number(bytes)?, writes: take_bytes(bytes)? })
 }
 
 fn take_bytes<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {

@@ -239,7 +239,12 @@ impl MetricHistory {
 
     /// Merges the records of a file into the tier `next`.
     fn compact(&self, file: HistoryFile, next: HistoryTier) -> io::Result<()> {
-        let bytes = frames::read(&self.path(file))?;
+        let path = self.path(file);
+        let bytes = frames::read(&path)?;
+        // Each file is compacted once, whereas every query would repeat the warning.
+        if frames::is_damaged(&bytes) {
+            tracing::warn!(path = %path.display(), "damaged metrics are left out of the history");
+        }
 
         let skipped_origins = BTreeSet::new();
         let mut merged = BTreeMap::new();

@@ -12,12 +12,19 @@ use std::{
 
 use covey_cluster_logic::cluster_state::{Overlay, ProposalEntry};
 use covey_os::{clock, folder};
-use covey_types::wire;
-use serde::{Serialize, de::DeserializeOwned};
+use covey_types::{
+    checksummed_log::{self, Framing, LogPart},
+    wire,
+};
+use serde::Serialize;
 
 /// Size of the entries in bytes below which the journal is never compacted. It is enough for a
 /// day's entries from a schedule that runs every minute.
 const MIN_COMPACTION_BYTES: u64 = 1 << 20;
+/// Bytes of a record before its value: the length, and the hash.
+const HEADER_LEN: usize = size_of::<u32>() + blake3::OUT_LEN;
+
+struct RecordFraming;
 
 /// Journal of an overlay; by default a closed one.
 #[derive(Debug, Default)]
@@ -35,7 +42,7 @@ pub(super) struct Journal {
 impl Journal {
     /// Opens a journal, and returns its overlay, if any. A record that was torn by a power cut was
     /// never acknowledged, and is dropped. A damaged file is set aside for inspection
-    /// (quarantined), and the records before the damage are used.
+    /// (quarantined), and its records are used up to the first one that cannot be repaired.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Overlay>)> {
         let mut journal = Self { path: Some(path.to_owned()), ..Self::default() };
         let bytes = match fs::read(path) {
@@ -43,31 +50,48 @@ impl Journal {
             bytes => bytes?,
         };
 
-        // The first record is the state, without which the entries are useless.
-        let mut rest = bytes.as_slice();
+        let mut overlay = None;
+        let mut is_damaged = false;
+        for part in checksummed_log::read(RecordFraming, &bytes, 0) {
+            let (span, is_intact) = match part {
+                LogPart::Record { span, .. } => (span, true),
+                LogPart::Damaged(span) => (span, false),
+            };
+            journal.len = span.end as u64;
+            if span.start == 0 {
+                journal.state_len = journal.len;
+            }
+
+            let record = bytes.get(span).unwrap_or_default();
+            let is_replayed = if is_intact {
+                replay(&mut overlay, record)
+            } else {
+                checksummed_log::repair(&RecordFraming, record)
+                    .is_some_and(|record| replay(&mut overlay, &record))
+            };
+            is_damaged |= !is_intact || !is_replayed;
+
+            // Tasks are numbered in order, so behind a gap the entries would concern other tasks.
+            if !is_replayed {
+                break;
+            }
+        }
+
         let quarantine_path = path.with_extension(format!("damaged-{}", clock::wall().0));
-        let Some(mut overlay) = take_record::<Overlay>(&mut rest) else {
-            fs::rename(path, &quarantine_path)?;
-            journal.quarantine_path = Some(quarantine_path);
-            return Ok((journal, None));
-        };
-        journal.state_len = (bytes.len() - rest.len()) as u64;
-
-        while let Some(entry) = take_record::<ProposalEntry>(&mut rest) {
-            // The outcome was returned when the entry was first applied; the replay only restores
-            // the state.
-            let _ = overlay.apply(entry);
-        }
-        journal.len = (bytes.len() - rest.len()) as u64;
-
-        // A power cut can tear only the last record, so an intact one in the rest reveals damage.
-        if has_intact_record(rest) {
-            fs::write(&quarantine_path, &bytes)?;
-            journal.replace(&overlay)?;
-            journal.quarantine_path = Some(quarantine_path);
+        match &overlay {
+            Some(_) if !is_damaged => return Ok((journal, overlay)),
+            Some(overlay) => {
+                fs::write(&quarantine_path, &bytes)?;
+                journal.replace(overlay)?;
+            }
+            None => {
+                fs::rename(path, &quarantine_path)?;
+                (journal.state_len, journal.len) = (0, 0);
+            }
         }
 
-        Ok((journal, Some(overlay)))
+        journal.quarantine_path = Some(quarantine_path);
+        Ok((journal, overlay))
     }
 
     /// Appends an entry, and overwrites any partial record that a failed write left behind.
@@ -138,13 +162,16 @@ fn sync_parent(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Splits the first record's value from the bytes behind it; `None` unless the record is intact.
-fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (len, rest) = bytes.split_first_chunk()?;
-    let len = usize::try_from(u32::from_le_bytes(*len)).ok()?;
-    let (hash, rest) = rest.split_first_chunk::<{ blake3::OUT_LEN }>()?;
-    let (value, rest) = rest.split_at_checked(len)?;
-    (blake3::hash(value) == *hash).then_some((value, rest))
+impl Framing for RecordFraming {
+    fn record_len(&self, bytes: &[u8]) -> Option<usize> {
+        let value_len = u32::from_le_bytes(*bytes.first_chunk()?);
+        usize::try_from(value_len).ok()?.checked_add(HEADER_LEN)
+    }
+
+    fn body<'a>(&self, record: &'a [u8]) -> Option<&'a [u8]> {
+        let (header, value) = record.split_at_checked(HEADER_LEN)?;
+        header.ends_with(blake3::hash(value).as_bytes()).then_some(value)
+    }
 }
 
 /// Encodes a value as a record: length, hash, and the encoded value.
@@ -154,18 +181,21 @@ fn encode_record(value: &impl Serialize) -> io::Result<Vec<u8>> {
     Ok([&len.to_le_bytes()[..], blake3::hash(&bytes).as_bytes(), &bytes].concat())
 }
 
-/// Takes a record from the start of `bytes`; `None` unless it is intact.
-fn take_record<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
-    let (value, rest) = split_record(bytes)?;
-    let value = wire::from_bytes(value).ok()?;
-    *bytes = rest;
-    Some(value)
-}
+/// Creates the overlay from the first record, or applies a later one to it. Returns `false` if the
+/// record cannot be decoded.
+fn replay(overlay: &mut Option<Overlay>, record: &[u8]) -> bool {
+    let value = record.get(HEADER_LEN..).unwrap_or_default();
+    let Some(overlay) = overlay else {
+        *overlay = wire::from_bytes(value).ok();
+        return overlay.is_some();
+    };
+    let Ok(entry) = wire::from_bytes(value) else {
+        return false;
+    };
 
-/// Returns `true` if an intact record begins anywhere in `bytes`. All offsets are tried, because
-/// the damage may be in a length.
-fn has_intact_record(bytes: &[u8]) -> bool {
-    (0..bytes.len()).any(|start| bytes.get(start..).and_then(split_record).is_some())
+    // The outcome was returned when the entry was first applied; the replay only restores the state.
+    let _ = overlay.apply(entry);
+    true
 }
 
 #[cfg(test)]
@@ -215,22 +245,24 @@ mod tests {
     }
 
     #[test]
-    fn damaged_entry_before_an_intact_one_is_reported_once() {
+    fn damaged_entry_is_reported_once_and_repaired_if_possible() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("overlay");
         let state = encode_record(&Overlay::new(NODE, ClusterState::default())).unwrap();
-        let entry = ProposalEntry::new(NODE, Wall(1), TaskCommand::Submit(Vec::new()));
+        let job = NewTask::job(&JobSpec::default(), NODE).unwrap();
+        let entry = ProposalEntry::new(NODE, Wall(1), TaskCommand::Submit(vec![job]));
         let intact = encode_record(&entry).unwrap();
 
-        // The bytes belong to the length, the hash, and the value.
-        for offset in [0, 3, 10, 36] {
+        // The bytes belong to the length, the hash, and the value. Two bits cannot be repaired.
+        for (offset, bits, jobs) in [(0, 1, 2), (3, 1, 2), (10, 1, 2), (36, 1, 2), (36, 3, 0)] {
             let mut damaged = intact.clone();
-            damaged[offset] ^= 1;
+            damaged[offset] ^= bits;
             fs::write(&path, [&state[..], &damaged, &intact].concat()).unwrap();
 
             let (journal, overlay) = Journal::open(&path).unwrap();
 
-            assert!(overlay.is_some() && journal.quarantine_path.is_some(), "byte {offset}");
+            assert!(journal.quarantine_path.is_some(), "byte {offset}");
+            assert_eq!(overlay.unwrap().state().tasks().open_count(), jobs, "byte {offset}");
             assert!(Journal::open(&path).unwrap().0.quarantine_path.is_none());
         }
     }

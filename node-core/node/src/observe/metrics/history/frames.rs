@@ -1,19 +1,21 @@
 //! File format of the metric history.
 //!
 //! A file begins with a magic number that includes the format version. Each frame has a length, a
-//! body and a checksum, and an invalid frame ends the file. The body is a record, preceded by its
+//! body and a checksum, and damaged frames are skipped. The body is a record, preceded by its
 //! *origin*: the id of the file of finer records from which it was merged, if any.
 
 use std::{
     collections::BTreeSet,
     fs,
     io::{self, Seek as _, SeekFrom, Write as _},
-    iter,
     path::Path,
 };
 
 use covey_node_logic::metrics::MetricRecord;
-use covey_types::wire;
+use covey_types::{
+    checksummed_log::{self, Framing, LogPart},
+    wire,
+};
 
 const MAGIC: &[u8; 8] = b"covey-m4";
 /// Bytes that a frame adds to its body: the length and the checksum.
@@ -33,8 +35,12 @@ pub(super) fn append(
     origin: Option<u64>,
     records: &[&MetricRecord],
 ) -> io::Result<()> {
-    let frames_len: usize = bodies(&read(path)?).map(|body| body.len() + OVERHEAD).sum();
-    let offset = if frames_len == 0 { 0 } else { MAGIC.len() + frames_len };
+    let mut offset = 0;
+    for part in parts(&read(path)?) {
+        if let LogPart::Record { span, .. } = part {
+            offset = span.end;
+        }
+    }
 
     let mut bytes = if offset == 0 { MAGIC.to_vec() } else { Vec::new() };
     for record in records {
@@ -92,20 +98,41 @@ pub(super) fn records(
     })
 }
 
-/// Iterates over the bodies of the frames, up to the first frame that is torn or damaged.
+/// Returns `true` if a file has damaged frames.
+pub(super) fn is_damaged(bytes: &[u8]) -> bool {
+    parts(bytes).any(|part| matches!(part, LogPart::Damaged(_)))
+}
+
+/// Iterates over the bodies of the intact frames.
 fn bodies(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let mut rest = bytes.strip_prefix(MAGIC).unwrap_or_default();
-
-    iter::from_fn(move || {
-        let (len_bytes, tail) = rest.split_first_chunk()?;
-        let len = usize::try_from(u32::from_le_bytes(*len_bytes)).ok()?;
-        let (body, tail) = tail.split_at_checked(len)?;
-        let (stored_checksum, tail) = tail.split_first_chunk()?;
-        rest = tail;
-
-        let is_intact = checksum(body) == u64::from_le_bytes(*stored_checksum);
-        if is_intact { Some(body) } else { None }
+    parts(bytes).filter_map(|part| match part {
+        LogPart::Record { body, .. } => Some(body),
+        LogPart::Damaged(_) => None,
     })
+}
+
+/// Iterates over the parts of a file. A file of another format version has none.
+fn parts(bytes: &[u8]) -> impl Iterator<Item = LogPart<'_>> {
+    let start = if bytes.starts_with(MAGIC) {
+        MAGIC.len()
+    } else {
+        bytes.len()
+    };
+    checksummed_log::read(FrameLayout, bytes, start)
+}
+
+struct FrameLayout;
+
+impl Framing for FrameLayout {
+    fn record_len(&self, bytes: &[u8]) -> Option<usize> {
+        let body_len = u32::from_le_bytes(*bytes.first_chunk()?);
+        usize::try_from(body_len).ok()?.checked_add(OVERHEAD)
+    }
+
+    fn body<'a>(&self, frame: &'a [u8]) -> Option<&'a [u8]> {
+        let (body, stored_checksum) = frame.get(size_of::<u32>()..)?.split_last_chunk()?;
+        (checksum(body) == u64::from_le_bytes(*stored_checksum)).then_some(body)
+    }
 }
 
 /// Returns the first eight bytes of the hash of `body`.

@@ -44,6 +44,20 @@ fn slice_after_a_torn_tail_or_another_format_is_read() {
 }
 
 #[test]
+fn slices_behind_a_damaged_one_are_read_and_survive_an_append() {
+    let (history, folder) = history_with([0, 10, 20], 3);
+    let path = folder.path().join(FIRST_FILE);
+    let mut bytes = fs::read(&path).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 0xff;
+    fs::write(&path, bytes).unwrap();
+
+    history.append(&slice(30, 3)).unwrap();
+
+    assert_eq!(times(&history), [0, 20, 30]);
+}
+
+#[test]
 fn wrong_clock_deletes_nothing() {
     let mut seconds = [50, 51, 52, 53, 9_000, 0, 50, 54, 55, 56].map(|hour| hour * HOUR);
     seconds[6] += 10;
