@@ -13,7 +13,7 @@ from ._decisions import Auction, Ballot
 from ._dispatch import Dispatcher
 from ._handler import Handler, Method, Subscription
 from ._pipe import Pipe
-from ._state import NoState, State
+from ._state import Save, State
 
 T = TypeVar("T")
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -101,8 +101,8 @@ class Agent:
     def state(self, kind: type[T]) -> State[T]:
         """Declares the agent's memory: a dataclass whose fields all have defaults.
 
-        The agent needs `--keep-state`. A move keeps every change that a handler has made. A crash
-        or failover goes back to the last checkpoint, about a second earlier.
+        The agent needs `--keep-state`. Covey saves the changes of a `with` block before it passes
+        on anything that the agent sends afterwards. A block that raises changes nothing.
         """
         self._check_not_running()
         if self._state:
@@ -122,34 +122,41 @@ class Agent:
             sys.exit(f"Error: this program is an agent. Start it with: {command}")
 
         pipe = Pipe()
-        dispatcher = self._dispatcher(lambda: pipe.write(b'{"method":"covey/changed"}'))
+        write = pipe.output.write
+        dispatcher = self._dispatcher(pipe.output.record)
         _connection.replace(pipe)
+        atexit.register(pipe.flush)
 
         for message in pipe.messages():
             if message["method"] == "initialize":
-                keeps_state = message["params"]["keeps_state"]
-                if self._state and not keeps_state:
-                    sys.exit("Error: this agent has a state. Start it with --keep-state.")
-
-                dispatcher.announce(message, pipe.write)
-                if not keeps_state:
+                self._check_start(message["params"])
+                dispatcher.announce(message, write)
+                if not message["params"]["keeps_state"]:
                     dispatcher.begin(self._background)
             elif message["method"] == "covey/ready":
                 dispatcher.begin(self._background)
             else:
-                dispatcher.dispatch(message, pipe.write)
+                dispatcher.dispatch(message, write)
 
         dispatcher.close()
+        pipe.flush()
 
-    def _dispatcher(self, on_dirty: Callable[[], None]) -> Dispatcher:
+    def _check_start(self, params: dict[str, Any]) -> None:
+        if self._state and not params["keeps_state"]:
+            sys.exit("Error: this agent has a state. Start it with --keep-state.")
+        if self._state and not params.get("incremental"):
+            sys.exit(
+                "Error: Covey on this computer is too old to save this agent's state. Update it."
+            )
+
+    def _dispatcher(self, save: Save) -> Dispatcher:
         self._is_running = True
-        # A version without a state still passes on what an earlier one has stored.
-        state = self._state or State(NoState)
-        state._on_dirty = on_dirty
+        if self._state:
+            self._state._connect(save)
 
         handlers = {name: make() for name, make in self._handlers.items()}
         topics = {name: make() for name, make in self._topics.items()}
-        return Dispatcher(handlers, topics, state, self._concurrency)
+        return Dispatcher(handlers, topics, self._state, self._concurrency)
 
     def _add(self, table: dict[str, T], name: str, entry: T) -> None:
         self._check_not_running()

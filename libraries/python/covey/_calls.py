@@ -31,15 +31,19 @@ class Target(NamedTuple):
     is_capability: bool = False
     timeout: float | None = None
     key: str | None = None
+    retry: bool = False
 
 
-def named(name: str, *, timeout: float | None = None, key: str | None = None) -> Target:
+def named(
+    name: str, *, timeout: float | None = None, key: str | None = None, retry: bool = False
+) -> Target:
     """Addresses an agent with options.
 
     `timeout` defaults to the setting `calls.timeout`. A repeated call with the same idempotency
-    `key` gets the first call's answer.
+    `key` gets the first call's answer. With `retry`, Covey repeats a call through restarts and
+    failovers until its timeout, under one key, so that it changes the agent's state only once.
     """
-    return Target(name, timeout=timeout, key=key)
+    return Target(name, timeout=timeout, key=key, retry=retry)
 
 
 def capable(capability: str, *, timeout: float | None = None) -> Target:
@@ -64,7 +68,7 @@ def call(target: str | Target, method: str, /, **params: Any) -> Any:
     """Calls a method of an agent on any computer, and returns its result.
 
     Raises `RemoteError` if the method fails, and `Error` if there is no answer. A call that may
-    have arrived is never repeated.
+    have arrived is repeated only if you ask for that: see `named`.
     """
     forbid_blocking("await covey.acall(…)")
     return _send("agent.call", target, method, params)["value"]
@@ -131,10 +135,23 @@ def _arguments(target: str | Target, method: str, params: dict[str, Any]) -> dic
     return arguments
 
 
+def _retries(command: str, target: str | Target) -> dict[str, Any]:
+    """Returns the further arguments of a call that Covey is to repeat."""
+    if isinstance(target, str) or not target.retry or command != "agent.call":
+        return {}
+
+    # The node derives a key from the handled call's, which stays the same if that call is repeated.
+    handler = _connection.handling.get()
+    has_outer_key = handler and handler.id is not None and handler.call.key is not None
+    if target.key is not None or (has_outer_key and _connection.current().names_handler):
+        return {"retry": True}
+    return {"retry": True, "key": os.urandom(16).hex()}
+
+
 def _send(command: str, target: str | Target, method: str, params: dict[str, Any]) -> Any:
     arguments = _arguments(target, method, params)
     if isinstance(target, str) or not target.is_capability:
-        return request(command, **arguments)
+        return request(command, **arguments, **_retries(command, target))
 
     started = time.monotonic()
     *others, last = _candidates(target)
@@ -150,7 +167,8 @@ def _send(command: str, target: str | Target, method: str, params: dict[str, Any
 
 async def _asend(command: str, target: str | Target, method: str, params: dict[str, Any]) -> Any:
     if isinstance(target, str) or not target.is_capability:
-        return await arequest(command, **_arguments(target, method, params))
+        arguments = _arguments(target, method, params)
+        return await arequest(command, **arguments, **_retries(command, target))
     return await in_thread(lambda: _send(command, target, method, params))
 
 

@@ -31,12 +31,33 @@ class Call(NamedTuple):
     """W3C trace context. Your own calls continue this trace."""
 
 
-handled_call: ContextVar[Call] = ContextVar("handled_call", default=Call())
+class Handling:
+    """One run of a handler."""
+
+    __slots__ = ("call", "has_used_state", "id", "message")
+
+    def __init__(self, message: dict[str, Any]) -> None:
+        self.message = message
+        self.call = Call(message.get("key"), message.get("traceparent"))
+        # The node's number for the call or notice, until it is answered. A task or thread that
+        # outlives the handler counts as background work.
+        self.id: int | None = message.get("id", message.get("notice"))
+        self.has_used_state = False
+
+    def end(self) -> None:
+        self.id = None
+        # An idle thread still refers to this run. Arguments that are now in the state would stay
+        # watched as long as it holds them (see `_tree`).
+        self.message = {}
+
+
+handling: ContextVar[Handling | None] = ContextVar("handling", default=None)
 
 
 def current_call() -> Call:
     """Returns the message that is being handled. Outside a handler, its fields are `None`."""
-    return handled_call.get()
+    handler = handling.get()
+    return handler.call if handler else Call()
 
 
 class Connection(ABC):
@@ -44,6 +65,8 @@ class Connection(ABC):
 
     # Whether a handler's `sys.exit` may end the process, which in a test it must not.
     owns_process = False
+    # Whether the node learns which handler has sent a request.
+    names_handler = False
 
     @abstractmethod
     def request(self, command: str, params: dict[str, Any]) -> Any:
@@ -52,6 +75,9 @@ class Connection(ABC):
     async def arequest(self, command: str, params: dict[str, Any]) -> Any:
         """Like `request`, for `async` code."""
         return await in_thread(lambda: self.request(command, params))
+
+    def flush(self) -> None:
+        """Sends what is still buffered, before the program exits."""
 
 
 _current: Connection | None = None

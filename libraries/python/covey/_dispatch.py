@@ -2,6 +2,7 @@
 
 Calls run concurrently, as many as the node sends. Nobody waits for a notice, so its sender can't
 order it. The notices of each method or topic therefore run one after the other, in a *lane*.
+The node counts a notice against the mailbox until it is acknowledged, which limits the lanes.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from . import _connection, _json
-from ._connection import Call, check_message, handled_call
+from ._connection import Handling, check_message, handling
 from ._errors import METHOD_NOT_FOUND, BadCall, to_rpc
 from ._handler import Handler, Method
 from ._pipe import Message
 from ._state import State
-from ._threads import event_loop, post, spawn
+from ._threads import event_loop, post
 
 if TYPE_CHECKING:
     from asyncio import Task
@@ -29,24 +30,21 @@ Reply = Callable[[bytes], object]
 
 # Threads start on demand, and the node limits the calls, so this is only an upper bound.
 MAX_THREADS = 1_024
-# The node can't tell when a notice is done, so its mailbox doesn't limit these.
-MAX_WAITING_NOTICES = 50_000
 
 
 class Dispatcher:
     # Messages that no handler of the user can take.
-    RESERVED = ("initialize", "shutdown", "topic.message", "covey/snapshot", "covey/restore")
+    RESERVED = ("initialize", "shutdown", "topic.message", "covey/flush", "covey/restore")
 
     def __init__(
         self,
         handlers: dict[str, Handler],
         topics: dict[str, Handler],
-        state: State[Any],
+        state: State[Any] | None,
         concurrency: int,
     ) -> None:
-        restore = Handler(state._restore, lambda params: params["state"])
         self.topics = topics
-        self._handlers = {**handlers, "covey/restore": restore}
+        self._handlers = {**handlers, "covey/restore": Handler(self._restore)}
         self._state = state
         self._concurrency = concurrency
         self._pool = ThreadPoolExecutor(1 if concurrency == 1 else MAX_THREADS)
@@ -54,13 +52,19 @@ class Dispatcher:
         self._notices: set[Future[None]] = set()
         # The event loop keeps only weak references to its tasks.
         self._tasks: set[Task[None]] = set()
+        self._keeps_state = False
         self._is_stopping = False
+        # Messages whose handlers are running or waiting.
+        self._open: set[Handling] = set()
+        # Acquired by the thread that sends `covey/finished`, and never released.
+        self._finished = threading.Lock()
 
     def announce(self, message: Message, reply: Reply) -> None:
         """Answers `initialize`."""
         methods = [one.description for one in self._handlers.values() if isinstance(one, Method)]
-        result = {"concurrency": self._concurrency, "methods": methods}
-        reply(_answer(message, b"result", _json.encode(result).encode()))
+        result = {"concurrency": self._concurrency, "methods": methods, "incremental": True}
+        self._keeps_state = message["params"]["keeps_state"]
+        _reply(message, b"result", _json.encode(result).encode(), reply)
 
     def begin(self, background: list[Callable[[], Any]]) -> None:
         """Subscribes to the topics, and then starts the background work."""
@@ -78,17 +82,20 @@ class Dispatcher:
         method = message["method"]
         if method == "shutdown":
             self._is_stopping = True
-        elif method == "covey/snapshot":
-            earlier_notices = self._notices.copy()
-            spawn(lambda: self._export(message, earlier_notices, reply))
-        elif not (handler := self._find(message)):
-            self._refuse(message, reply)
-        elif "id" not in message:
-            self._enqueue(handler, message, reply)
+            return self._report_finish(reply)
+        if method == "covey/flush":
+            return _reply(message, b"result", b"null", reply)
+        if not (handler := self._find(message)):
+            return self._refuse(message, reply)
+
+        run = Handling(message)
+        self._open.add(run)
+        if "id" not in message:
+            self._enqueue(handler, run, reply)
         elif handler.is_async and self._concurrency > 1:
-            post(partial(self._start_task, handler, message, reply))
+            post(partial(self._start_task, handler, run, reply))
         else:
-            self._pool.submit(_run, handler, message, reply)
+            self._pool.submit(self._run, handler, run, reply)
 
     def finish_notices(self) -> bool:
         """Waits for the notices that have arrived, and tells whether there were any."""
@@ -100,9 +107,16 @@ class Dispatcher:
             executor.shutdown()
         if any(handler.is_async for handler in self._handlers.values()):
             _on_loop(self._finish_tasks()).result()
+        if self._state:
+            self._state._save_outside_changes()
 
-    def _start_task(self, handler: Handler, message: Message, reply: Reply) -> None:
-        task = event_loop().create_task(_run_async(handler, message, reply))
+    def _restore(self, params: Message) -> None:
+        # A version without a state changes nothing, so Covey keeps what an earlier one has stored.
+        if self._state:
+            self._state._restore(params["state"])
+
+    def _start_task(self, handler: Handler, run: Handling, reply: Reply) -> None:
+        task = event_loop().create_task(self._run_async(handler, run, reply))
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
@@ -121,27 +135,61 @@ class Dispatcher:
             known = ", ".join(filter(str.isidentifier, self._handlers)) or "none"
             text = f"there is no method {message['method']} (this agent has: {known})"
             _fail(message, BadCall(METHOD_NOT_FOUND, text), reply)
+        else:
+            _reply(message, b"result", b"null", reply)
 
-    def _enqueue(self, handler: Handler, message: Message, reply: Reply) -> None:
-        if len(self._notices) >= MAX_WAITING_NOTICES:
-            _log(f"{message['method']} was dropped, because {MAX_WAITING_NOTICES:,} notices wait")
-            return
-
+    def _enqueue(self, handler: Handler, run: Handling, reply: Reply) -> None:
         if handler not in self._lanes:
             self._lanes[handler] = self._pool if self._concurrency == 1 else ThreadPoolExecutor(1)
-        notice = self._lanes[handler].submit(_run, handler, message, reply)
+        notice = self._lanes[handler].submit(self._run_notice, handler, run, reply)
         self._notices.add(notice)
         notice.add_done_callback(self._notices.discard)
 
-    def _export(self, message: Message, earlier_notices: set[Future[None]], reply: Reply) -> None:
-        # Before a move, the node waits for the calls, but takes a delivered notice for done.
-        if message.get("params", {}).get("final"):
-            wait(earlier_notices)
+    def _run_notice(self, handler: Handler, run: Handling, reply: Reply) -> None:
+        # The node passes the notices that aren't acknowledged to the next instance.
+        if self._is_stopping and self._keeps_state and "notice" in run.message:
+            self._end(run, reply)
+        else:
+            self._run(handler, run, reply)
+
+    def _run(self, handler: Handler, run: Handling, reply: Reply) -> None:
+        if handler.is_async:
+            return _on_loop(self._run_async(handler, run, reply)).result()
 
         try:
-            reply(_answer(message, b"result", self._state._snapshot()))
-        except Exception as error:
-            _fail(message, error, reply)
+            self._succeed(handler, run, _start(handler, run), reply)
+        except BaseException as error:
+            _fail(run.message, error, reply)
+        finally:
+            self._end(run, reply)
+
+    async def _run_async(self, handler: Handler, run: Handling, reply: Reply) -> None:
+        try:
+            self._succeed(handler, run, await _start(handler, run), reply)
+        except BaseException as error:
+            _fail(run.message, error, reply)
+        finally:
+            self._end(run, reply)
+
+    def _succeed(self, handler: Handler, run: Handling, result: Any, reply: Reply) -> None:
+        message = run.message
+        result = handler.write(message.get("params"), result) if "id" in message else None
+        if self._state and run.has_used_state:
+            data = self._state._encode_result(result).encode()
+        else:
+            data = _json.encode(result).encode()
+        _reply(message, b"result", check_message(data, "The result", "answer_too_large"), reply)
+
+    def _end(self, run: Handling, reply: Reply) -> None:
+        run.end()
+        self._open.discard(run)
+        if self._is_stopping:
+            self._report_finish(reply)
+
+    def _report_finish(self, reply: Reply) -> None:
+        """Tells the node, once, that no handler will make another request."""
+        if self._keeps_state and not self._open and self._finished.acquire(blocking=False):
+            reply(b'{"jsonrpc":"2.0","method":"covey/finished"}')
 
     def _supervise(self, work: Callable[[], Any]) -> None:
         """Runs `work` on a thread. Its failure ends the agent, which Covey then restarts."""
@@ -172,36 +220,16 @@ def _on_loop(coroutine: Any) -> Future[None]:
     return asyncio.run_coroutine_threadsafe(coroutine, event_loop())
 
 
-def _run(handler: Handler, message: Message, reply: Reply) -> None:
-    if handler.is_async:
-        return _on_loop(_run_async(handler, message, reply)).result()
-
-    try:
-        _succeed(handler, message, _start(handler, message), reply)
-    except BaseException as error:
-        _fail(message, error, reply)
-
-
-async def _run_async(handler: Handler, message: Message, reply: Reply) -> None:
-    try:
-        _succeed(handler, message, await _start(handler, message), reply)
-    except BaseException as error:
-        _fail(message, error, reply)
-
-
-def _start(handler: Handler, message: Message) -> Any:
-    handled_call.set(Call(message.get("key"), message.get("traceparent")))
-    return handler.start(message.get("params"))
-
-
-def _succeed(handler: Handler, message: Message, result: Any, reply: Reply) -> None:
-    if "id" in message:
-        data = _json.encode(handler.write(message.get("params"), result)).encode()
-        reply(_answer(message, b"result", check_message(data, "The result", "answer_too_large")))
+def _start(handler: Handler, run: Handling) -> Any:
+    handling.set(run)
+    return handler.start(run.message.get("params"))
 
 
 def _fail(message: Message, error: BaseException, reply: Reply) -> None:
     if isinstance(error, SystemExit) and _connection.current().owns_process:
+        # Otherwise the next instance would get the same notice, and exit too.
+        if "id" not in message:
+            _reply(message, b"result", b"null", reply)
         _exit(error.code)
 
     # The log comes first, because a caller that has the error may read the log or stop this agent.
@@ -212,11 +240,16 @@ def _fail(message: Message, error: BaseException, reply: Reply) -> None:
             _log(f"a notice was refused: {error}")
     finally:
         if "id" in message:
-            reply(_answer(message, b"error", _json.encode(to_rpc(error)).encode()))
+            _reply(message, b"error", _json.encode(to_rpc(error)).encode(), reply)
+        else:
+            _reply(message, b"result", b"null", reply)
 
 
-def _answer(message: Message, member: bytes, data: bytes) -> bytes:
-    return b'{"jsonrpc":"2.0","id":%d,"%s":%s}' % (message["id"], member, data)
+def _reply(message: Message, member: bytes, data: bytes, reply: Reply) -> None:
+    """Answers a call, or acknowledges a notice that has a number."""
+    number = message.get("id", message.get("notice"))
+    if number is not None:
+        reply(b'{"jsonrpc":"2.0","id":%d,"%s":%s}' % (number, member, data))
 
 
 def _traceback(error: BaseException) -> str:
@@ -234,6 +267,7 @@ def _exit(status: object) -> NoReturn:
         _log(str(status))
         status = 1
 
+    _connection.current().flush()
     sys.stdout.flush()
     sys.stderr.flush()
     os._exit(status or 0)

@@ -10,7 +10,7 @@ import reprlib
 import types
 import typing
 from collections import Counter, abc, defaultdict, deque
-from typing import Any, Literal, Union
+from typing import Any, Literal, NamedTuple, Union
 
 _SCALARS = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}
 _ARRAYS = (list, tuple, set, frozenset, deque, abc.Sequence, abc.Iterable, abc.Collection)
@@ -21,6 +21,17 @@ _UNIONS = (Union, getattr(types, "UnionType", Union))
 
 class Mismatch(ValueError):
     """A JSON value doesn't fit a type hint."""
+
+
+class UnknownFields(NamedTuple):
+    """The stored fields of a record that its class doesn't have."""
+
+    record: Any
+    fields: dict[str, Any]
+
+
+# By `id` of the record.
+Unknown = dict[int, UnknownFields]
 
 
 def _to_plain(value: Any) -> Any:
@@ -38,6 +49,11 @@ encode = json.JSONEncoder(
 ).encode
 
 
+def encode_scalar(value: Any) -> str:
+    """Like `encode`, which takes ten times as long for an integer."""
+    return str(value) if type(value) is int else encode(value)
+
+
 def plain(value: Any) -> Any:
     """Returns a copy of `value`, as its receiver would see it."""
     return json.loads(encode(value))
@@ -52,12 +68,32 @@ def field_hints(record: Any) -> dict[str, Any]:
     return hints
 
 
+@functools.cache
+def field_names(record: Any) -> dict[str, int]:
+    """Returns the position of each field of a dataclass."""
+    return {field.name: at for at, field in enumerate(dataclasses.fields(record))}
+
+
+def is_instance_of_dataclass(value: Any) -> bool:
+    return hasattr(type(value), "__dataclass_fields__")
+
+
+def is_frozen(kind: Any) -> bool:
+    return hasattr(kind, "__dataclass_params__") and kind.__dataclass_params__.frozen
+
+
 def _is_record(kind: Any) -> bool:
     return dataclasses.is_dataclass(kind) or hasattr(kind, "__required_keys__")
 
 
 def _split(hint: Any) -> tuple[Any, tuple[Any, ...]]:
     """Splits `list[int]` into `list` and `(int,)`, and looks through aliases and `NewType`."""
+    # Each change to the state comes here several times, mostly with these two forms.
+    if type(hint) is type:
+        return hint, ()
+    if type(hint) is types.GenericAlias and type(hint.__origin__) is type:
+        return hint.__origin__, hint.__args__
+
     for attribute in ("__supertype__", "__value__"):
         hint = getattr(hint, attribute, hint)
     if hint is None:
@@ -65,6 +101,50 @@ def _split(hint: Any) -> tuple[Any, tuple[Any, ...]]:
     if isinstance(hint, enum.EnumMeta):
         return Literal, tuple(hint)
     return typing.get_origin(hint) or hint, typing.get_args(hint)
+
+
+def _split_for(hint: Any, container: Any) -> tuple[Any, tuple[Any, ...]]:
+    """Like `_split`, but picks the alternative of a union that applies to `container`."""
+    kind, arguments = _split(hint)
+    if kind not in _UNIONS:
+        return kind, arguments
+    if type(container) in arguments:
+        return type(container), ()
+
+    is_object = isinstance(container, dict) or is_instance_of_dataclass(container)
+    fitting = [one for one in arguments if _has_shape(one, dict if is_object else list)]
+    return _split(fitting[0]) if len(fitting) == 1 else (Any, ())
+
+
+def _has_shape(hint: Any, shape: type) -> bool:
+    """Tells whether JSON holds the type `hint` as a `list` or as a `dict`."""
+    kind = _split(hint)[0]
+    if shape is list:
+        return kind in _ARRAYS
+    return shape is dict and (kind in _OBJECTS or _is_record(kind))
+
+
+def item_hint(hint: Any, container: Any, key: Any) -> Any:
+    """Returns the type that `decode` gives to the item at `key` of a container of type `hint`."""
+    kind, arguments = _split_for(hint, container)
+    if isinstance(container, dict) or is_instance_of_dataclass(container):
+        if kind in _OBJECTS:
+            return arguments[1] if len(arguments) > 1 else Any
+        return field_hints(kind).get(key, Any) if _is_record(kind) else Any
+
+    if kind not in _ARRAYS or not arguments:
+        return Any
+    if kind is tuple and ... not in arguments:
+        return arguments[key] if len(arguments) == len(container) else Any
+    return arguments[0]
+
+
+def means_set(hint: Any, container: Any) -> bool:
+    return _split_for(hint, container)[0] in (set, frozenset)
+
+
+def means_dataclass(hint: Any, container: Any) -> bool:
+    return dataclasses.is_dataclass(_split_for(hint, container)[0])
 
 
 def schema(hint: Any, enclosing: tuple[Any, ...] = ()) -> dict[str, Any]:
@@ -93,24 +173,27 @@ def schema(hint: Any, enclosing: tuple[Any, ...] = ()) -> dict[str, Any]:
     raise TypeError(f"JSON can't hold the type {_name(hint)}")
 
 
-def decode(value: Any, hint: Any, path: str, strict: bool = True) -> Any:
+def decode(
+    value: Any, hint: Any, path: str, strict: bool = True, unknown: Unknown | None = None
+) -> Any:
     """Converts JSON to the type `hint`. `path` names the value in the error, a `Mismatch`.
 
     Python doesn't enforce hints, so what a program has stored itself may not fit them. Without
-    `strict`, such a part comes back as it is.
+    `strict`, such a part comes back as it is. With `unknown`, the value is a stored state, which
+    another version may have written: the fields that a dataclass doesn't have are collected there.
     """
     if hint is Any or hint is object or type(value) is hint:
         return value
 
     kind, arguments = _split(hint)
     if kind in _UNIONS:
-        return _decode_union(value, hint, path, strict)
+        return _decode_union(value, hint, path, strict, unknown)
     if kind in _ARRAYS and isinstance(value, list):
-        return _decode_array(value, hint, path, strict)
+        return _decode_array(value, hint, path, strict, unknown)
     if kind in _OBJECTS and isinstance(value, dict):
-        return _decode_object(value, hint, path, strict)
+        return _decode_object(value, hint, path, strict, unknown)
     if _is_record(kind) and isinstance(value, dict):
-        return _decode_record(value, kind, path, strict)
+        return _decode_record(value, kind, path, strict, unknown)
 
     if kind is Literal:
         for choice in arguments:
@@ -123,7 +206,7 @@ def decode(value: Any, hint: Any, path: str, strict: bool = True) -> Any:
     raise _mismatch(value, hint, path)
 
 
-def _decode_union(value: Any, hint: Any, path: str, strict: bool) -> Any:
+def _decode_union(value: Any, hint: Any, path: str, strict: bool, unknown: Unknown | None) -> Any:
     alternatives = _split(hint)[1]
     for alternative in alternatives:
         try:
@@ -133,10 +216,22 @@ def _decode_union(value: Any, hint: Any, path: str, strict: bool) -> Any:
 
     if strict:
         raise _mismatch(value, hint, path)
-    return decode(value, alternatives[0], path, strict)
+
+    fitting = [one for one in alternatives if _has_shape(one, type(value))]
+    if not fitting:
+        return value
+    closest = min(fitting, key=lambda alternative: _count_other_fields(value, alternative))
+    return decode(value, closest, path, strict, unknown)
 
 
-def _decode_array(value: list[Any], hint: Any, path: str, strict: bool) -> Any:
+def _count_other_fields(value: Any, hint: Any) -> int:
+    kind = _split(hint)[0]
+    return len(value.keys() ^ field_hints(kind).keys()) if _is_record(kind) else 0
+
+
+def _decode_array(
+    value: list[Any], hint: Any, path: str, strict: bool, unknown: Unknown | None
+) -> Any:
     kind, hints = _split(hint)
     if kind is not tuple or not hints or ... in hints:
         hints = (hints[:1] or (Any,)) * len(value)
@@ -145,13 +240,17 @@ def _decode_array(value: list[Any], hint: Any, path: str, strict: bool) -> Any:
             raise _mismatch(value, hint, path)
         return tuple(value)
 
-    items = [decode(item, hints[at], f"{path}[{at}]", strict) for at, item in enumerate(value)]
+    items = [
+        decode(item, hints[at], f"{path}[{at}]", strict, unknown) for at, item in enumerate(value)
+    ]
     return items if isinstance(items, kind) else kind(items)
 
 
-def _decode_object(value: dict[str, Any], hint: Any, path: str, strict: bool) -> Any:
+def _decode_object(
+    value: dict[str, Any], hint: Any, path: str, strict: bool, unknown: Unknown | None
+) -> Any:
     kind, arguments = _split(hint)
-    key_hint, item_hint = (*arguments, Any, Any)[:2]
+    key_hint, value_hint = (*arguments, Any, Any)[:2]
     has_integer_keys = _split(key_hint)[0] is int
 
     items = {}
@@ -159,30 +258,58 @@ def _decode_object(value: dict[str, Any], hint: Any, path: str, strict: bool) ->
         # JSON has turned each key into text.
         key = int(text) if has_integer_keys and text.removeprefix("-").isdecimal() else text
         key = decode(key, key_hint, f"each key of {path}", strict)
-        items[key] = decode(item, item_hint, f"{path}[{key!r}]", strict)
+        items[key] = decode(item, value_hint, f"{path}[{key!r}]", strict, unknown)
     return Counter(items) if kind is Counter else items
 
 
-def _decode_record(value: dict[str, Any], kind: Any, path: str, strict: bool) -> Any:
+def _decode_record(
+    value: dict[str, Any], kind: Any, path: str, strict: bool, unknown: Unknown | None
+) -> Any:
     hints = field_hints(kind)
     fields = {
-        name: decode(item, hints.get(name, Any), f"{path}.{name}", strict)
+        name: decode(item, hints.get(name, Any), f"{path}.{name}", strict, unknown)
         for name, item in value.items()
     }
     if strict and (missing := set(getattr(kind, "__required_keys__", ())) - fields.keys()):
         raise Mismatch(f"{path} lacks the field {min(missing)}")
 
+    if unknown is None or not dataclasses.is_dataclass(kind):
+        return _construct(kind, fields, path)
+
+    others = {name: fields.pop(name) for name in value if name not in hints}
+    record = _reconstruct(kind, fields, path)
+    if others:
+        unknown[id(record)] = UnknownFields(record, others)
+    return record
+
+
+def _construct(kind: Any, fields: dict[str, Any], path: str) -> Any:
     # The constructor doesn't take a field with `init=False`.
     declared = getattr(kind, "__dataclass_fields__", {})
-    later = {
-        name: fields.pop(name) for name in value if name in declared and not declared[name].init
-    }
+    later = [name for name in fields if name in declared and not declared[name].init]
     try:
-        record = kind(**fields)
+        record = kind(**{name: item for name, item in fields.items() if name not in later})
     except TypeError as error:
         raise Mismatch(f"{path} is no {kind.__name__}: {error}") from None
 
-    for name, item in later.items():
+    for name in later:
+        object.__setattr__(record, name, fields[name])
+    return record
+
+
+def _reconstruct(kind: Any, fields: dict[str, Any], path: str) -> Any:
+    """Like `_construct`, but also returns a record that its `__post_init__` would refuse.
+
+    An assignment to a field doesn't run that check, so a block may have saved such a record.
+    """
+    try:
+        return _construct(kind, fields, path)
+    except Exception:
+        if len(fields) != len(field_names(kind)):
+            raise
+
+    record = object.__new__(kind)
+    for name, item in fields.items():
         object.__setattr__(record, name, item)
     return record
 

@@ -17,9 +17,10 @@ from contextlib import suppress
 from queue import SimpleQueue
 from typing import Any, Callable
 
-from ._connection import Connection, encode_request, handled_call
+from ._connection import Connection, encode_request, handling
 from ._errors import Error, from_api
-from ._threads import event_loop, is_on_loop, post
+from ._output import Output
+from ._threads import is_on_loop, post
 
 Message = dict[str, Any]
 
@@ -32,20 +33,20 @@ STOPPING = {"error": {"message": "The agent is stopping.", "data": {"code": "sto
 
 class Pipe(Connection):
     owns_process = True
+    names_handler = True
 
     def __init__(self) -> None:
         # The protocol gets private descriptors. What the program, a C library or a child process
         # prints then goes to the log, and none of them can read a message away.
         self._input = open(os.dup(0), "rb")
-        self._output = open(os.dup(1), "wb")
+        output = open(os.dup(1), "wb")
         os.dup2(2, 1)
         with open(os.devnull) as nothing:
             os.dup2(nothing.fileno(), 0)
         if hasattr(sys.stdout, "reconfigure"):
             sys.stdout.reconfigure(line_buffering=True)
 
-        self._output_mutex = threading.Lock()
-        self._batch: list[bytes] = []
+        self.output = Output(output)
         self._process = os.getpid()
         self._ids = itertools.count(1)
         # Guards the fields below.
@@ -55,26 +56,12 @@ class Pipe(Connection):
         self._is_closed = False
 
         # Ends a line that the program may have begun to print.
-        self.write(b"")
+        output.write(b"\n")
 
-    def write(self, line: bytes) -> None:
-        if not is_on_loop():
-            return self._write_now(line)
-
-        # The lines of one turn of the event loop share a system call.
-        if not self._batch:
-            event_loop().call_soon(self._write_batch)
-        self._batch.append(line)
-
-    def _write_batch(self) -> None:
-        lines, self._batch = self._batch, []
-        self._write_now(b"\n".join(lines))
-
-    def _write_now(self, line: bytes) -> None:
-        # If the node is gone, the input ends too, which stops the agent.
-        with self._output_mutex, suppress(BrokenPipeError):
-            self._output.write(line + b"\n")
-            self._output.flush()
+    def flush(self) -> None:
+        # A forked process has a copy of the buffered changes, which must not be applied twice.
+        if os.getpid() == self._process:
+            self.output.flush()
 
     def messages(self) -> Iterator[Message]:
         """Yields calls and notices until the input ends, and meanwhile delivers answers."""
@@ -123,8 +110,11 @@ class Pipe(Connection):
 
         number = next(self._ids)
         message = {"jsonrpc": "2.0", "id": number, "method": command, "params": params}
-        if traceparent := handled_call.get().traceparent:
-            message["traceparent"] = traceparent
+        if handler := handling.get():
+            if traceparent := handler.call.traceparent:
+                message["traceparent"] = traceparent
+            if (call := handler.id) is not None:
+                message["call"] = call
         line = encode_request(message)
 
         with self._mutex:
@@ -136,7 +126,7 @@ class Pipe(Connection):
             window = self._windows.get(command) or self._windows.setdefault(command, _Window())
             if not window.admit(line):
                 return
-        self.write(line)
+        self.output.write(line)
 
     def _deliver(self, answer: Message) -> None:
         with self._mutex:
@@ -147,7 +137,7 @@ class Pipe(Connection):
             next_line = self._windows[command].advance()
 
         if next_line:
-            self.write(next_line)
+            self.output.write(next_line)
         wake(answer)
 
 

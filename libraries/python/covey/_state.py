@@ -1,26 +1,25 @@
-"""The memory of an agent, which Covey carries to its next instance."""
+"""The memory of an agent. Each block is a transaction, whose changes go to Covey as a patch."""
 
 from __future__ import annotations
 
 import dataclasses
-import json
+import sys
 import threading
 from collections import deque
-from typing import Any, Callable, Generic, TypeVar, cast
+from typing import Any, Callable, Generic, TypeVar
 
 from . import _json
+from ._connection import handling
+from ._heaps import track_heaps
+from ._tree import Tree
 
 T = TypeVar("T")
 
+# Takes the patch of a block, and the id of the message in whose handler the block ran.
+Save = Callable[[bytes, "int | None"], None]
+
 # Seconds after which we take a wait for the state to be a deadlock.
 WAIT_TIMEOUT = 10
-# Bytes of JSON up to which we can afford to encode the state after each block.
-MAX_CHECKED_SIZE = 32_000
-
-
-@dataclasses.dataclass
-class NoState:
-    """The state of an agent that declares none."""
 
 
 class State(Generic[T]):
@@ -32,90 +31,135 @@ class State(Generic[T]):
             raise TypeError("the state must be a dataclass whose fields all have defaults")
         # Refuses now what could not be restored after a failover.
         _json.schema(kind)
+        _json.encode(self._value)
+        track_heaps()
 
-        self._hints = _json.field_hints(cast(Any, kind))
-        # Fields that another version of the agent has stored, kept for a rollback.
-        self._unknown: dict[str, Any] = {}
         self._mutex = threading.Lock()
-        self._owner: int | None = None
-        self._is_dirty = False
-        self._on_dirty: Callable[[], None] | None = None
-        # The latest encoding, while the state is small enough for each block to renew it.
-        self._checked: bytes | None = None
-        self._is_unsavable = False
-        self._encode()
+        self._save: Save | None = None
+        # Made by the restore or the first block.
+        self._tree: Tree | None = None
 
     def __enter__(self) -> T:
-        if self._on_dirty is None:
+        if self._save is None:
             raise RuntimeError("the state arrives after agent.run(), so use it only in handlers")
 
-        self._acquire()
+        self._begin()
+        if handler := handling.get():
+            handler.has_used_state = True
         return self._value
 
-    def __exit__(self, *exception: object) -> None:
-        was_dirty, self._is_dirty = self._is_dirty, True
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        tree = self._tree
+        assert tree is not None
         try:
-            if self._checked or self._is_unsavable:
-                self._check()
+            if tree.watched:
+                tree.notice_writes()
+            if tree.dirty and kind is None:
+                self._commit(tree, "this block's changes to the state")
         finally:
-            self._release()
-            if not was_dirty and self._on_dirty:
-                self._on_dirty()
+            self._end(tree)
 
-    def _check(self) -> None:
-        """Fails a block whose changes can't be saved, so that nobody relies on them."""
-        try:
-            self._encode()
-        except (TypeError, ValueError) as error:
-            if not self._checked:
-                raise TypeError(f"the state can't be saved: {error}") from None
-
-            self._restore(json.loads(self._checked))
-            raise TypeError(f"this block's changes to the state are undone: {error}") from None
-
-    def _encode(self) -> bytes:
-        self._is_unsavable = True
-        fields = {name: getattr(self._value, name) for name in self._hints}
-        data = _json.encode({**self._unknown, **fields}).encode()
-
-        self._is_unsavable = False
-        self._checked = data if len(data) <= MAX_CHECKED_SIZE else None
-        return data
-
-    def _acquire(self) -> None:
-        if self._owner == threading.get_ident() or not self._mutex.acquire(timeout=WAIT_TIMEOUT):
+    def _begin(self) -> Tree:
+        if self._is_held() or not self._mutex.acquire(timeout=WAIT_TIMEOUT):
             raise RuntimeError("the state is in use: don't call, await or nest inside its block")
-        self._owner = threading.get_ident()
 
-    def _release(self) -> None:
-        self._owner = None
-        self._mutex.release()
-
-    def _snapshot(self) -> bytes:
-        """Returns the value between two blocks, as JSON."""
-        self._acquire()
         try:
-            self._is_dirty = False
-            return self._encode()
+            tree = self._tree = self._tree or Tree(self._value, {}, None)
+            tree.owner = threading.get_ident()
+            if tree.watched:
+                self._catch_up(tree)
+        except BaseException:
+            self._end(self._tree)
+            raise
+        return tree
+
+    def _end(self, tree: Tree | None) -> None:
+        """Undoes whatever wasn't committed, and lets the next block begin."""
+        try:
+            if tree and tree.dirty:
+                tree.undo()
         finally:
-            self._release()
+            if tree:
+                tree.owner = None
+            self._mutex.release()
 
-    def _restore(self, snapshot: Any) -> None:
-        for name, stored in _json.decode(snapshot, dict, "the stored state").items():
-            if name not in self._hints:
-                self._unknown[name] = stored
-                continue
+    def _is_held(self) -> bool:
+        return self._tree is not None and self._tree.owner == threading.get_ident()
 
-            # Filling the default keeps the factory of a `defaultdict`, and the bound of a `deque`.
-            value = _json.decode(stored, self._hints[name], name, strict=False)
-            default = getattr(self._value, name, None)
-            if isinstance(default, dict) and isinstance(value, dict):
-                default.clear()
-                default.update(value)
-            elif isinstance(default, deque) and isinstance(value, deque):
-                default.clear()
-                default.extend(value)
+    def _commit(self, tree: Tree, what: str) -> None:
+        try:
+            patch = tree.commit()
+        except Exception as error:
+            raise TypeError(f"{what} can't be saved, and are undone: {error}") from None
+
+        # The mutex is still held, so the patch precedes everything that could have seen the change.
+        if patch and self._save:
+            handler = handling.get()
+            self._save(patch, handler.id if handler else None)
+
+    def _catch_up(self, tree: Tree) -> None:
+        """Saves what was changed outside a block, in containers that couldn't refuse it."""
+        tree.notice_writes()
+        if tree.dirty:
+            try:
+                self._commit(tree, "changes outside `with state`")
+            except TypeError as error:
+                # The block that is about to begin isn't at fault.
+                tree.undo()
+                sys.stderr.write(f"Error: {error}\n")
+        tree.stop_watching()
+
+    def _encode_result(self, result: Any) -> str:
+        """Encodes what a handler returns, which may be part of the state, between two blocks."""
+        is_scalar = result is None or isinstance(result, (str, int, float))
+        if self._tree is None or self._is_held() or (is_scalar and not self._tree.watched):
+            return _json.encode(result)
+
+        tree = self._begin()
+        try:
+            return _json.encode(result)
+        finally:
+            self._end(tree)
+
+    def _connect(self, save: Save) -> None:
+        """Sends the patches to `save`, which has no copy of the state so far."""
+        self._disconnect()
+        self._save = save
+
+    def _save_outside_changes(self) -> None:
+        if self._tree and self._tree.watched:
+            self._end(self._begin())
+
+    def _disconnect(self) -> None:
+        """Stops tracking the value."""
+        with self._mutex:
+            if self._tree:
+                self._tree.release()
+            self._tree = None
+
+    def _restore(self, stored: Any) -> None:
+        self._disconnect()
+        value: Any = self._value
+        hints = _json.field_hints(value.__class__)
+        unknown: _json.Unknown = {}
+
+        for name, item in _json.decode(stored, dict, "the stored state").items():
+            if name in hints:
+                _set_field(value, name, _json.decode(item, hints[name], name, False, unknown))
             else:
-                object.__setattr__(self._value, name, value)
+                unknown.setdefault(id(value), _json.UnknownFields(value, {})).fields[name] = item
 
-        self._encode()
+        self._tree = Tree(value, unknown, stored)
+
+
+def _set_field(record: Any, name: str, value: Any) -> None:
+    # Filling the default keeps the factory of a `defaultdict`, and the bound of a `deque`.
+    default = getattr(record, name, None)
+    if isinstance(default, dict) and isinstance(value, dict):
+        default.clear()
+        default.update(value)
+    elif isinstance(default, deque) and isinstance(value, deque):
+        default.clear()
+        default.extend(value)
+    else:
+        object.__setattr__(record, name, value)

@@ -6,7 +6,8 @@
         assert covey.call("shop", "sell") == "seat 1 for 25 euros"
 
 Messages pass through JSON and the real dispatcher, so wrong arguments and exceptions look as they
-do in a cluster. Leases don't expire by themselves, and background work doesn't start.
+do in a cluster. A state is saved and restored as it is there.
+Leases don't expire by themselves, and background work doesn't start.
 """
 
 from __future__ import annotations
@@ -38,9 +39,46 @@ CALL_TIMEOUT_MS = 30_000
 MAX_VALUE_SIZE = 64 << 10
 
 
+class _Stored:
+    """Covey's copy of an agent's state."""
+
+    def __init__(self, state: Any) -> None:
+        self.state = state
+
+    def apply(self, patch: bytes, call: int | None) -> None:
+        for operation in json.loads(patch):
+            if not operation["path"]:
+                self.state = operation["value"]
+                continue
+
+            parent, key = self._locate(operation["path"])
+            if operation["op"] == "remove":
+                del parent[key]
+            elif operation["op"] == "add" and isinstance(parent, list):
+                parent.insert(key, operation["value"])
+            else:
+                parent[key] = operation["value"]
+
+    def _locate(self, pointer: str) -> tuple[Any, Any]:
+        parent: Any = [self.state]
+        key: Any = 0
+        for part in pointer.split("/")[1:]:
+            parent = parent[key]
+            name = part.replace("~1", "/").replace("~0", "~")
+            key = int(name) if isinstance(parent, list) else name
+        return parent, key
+
+
 class _Instance(NamedTuple):
+    agent: Agent
     dispatcher: Dispatcher
+    stored: _Stored
     capabilities: frozenset[str]
+
+    def close(self) -> None:
+        self.dispatcher.close()
+        if self.agent._state:
+            self.agent._state._disconnect()
 
 
 class Cluster(_connection.Connection):
@@ -80,7 +118,7 @@ class Cluster(_connection.Connection):
         # A handler that outlived the block would reach the real cluster.
         self.settle()
         for instance in self._instances.values():
-            instance.dispatcher.close()
+            instance.close()
         _connection.replace(self._previous)
 
     def start(
@@ -105,19 +143,22 @@ class Cluster(_connection.Connection):
 
     def add(self, name: str, agent: Agent, *, capabilities: Iterable[str] = ()) -> None:
         """Like `start`, for an agent that you have imported or built."""
-        state = None
+        stored = _Stored(None)
         if previous := self._instances.get(name):
-            state = self._call(
-                {"name": name, "method": "covey/snapshot", "params": {"final": True}}
-            )
-            previous.dispatcher.close()
+            previous.dispatcher.finish_notices()
+            previous.close()
+            stored.state = _json.plain(previous.stored.state)
 
         agent.name = name
-        self._instances[name] = _Instance(agent._dispatcher(lambda: None), frozenset(capabilities))
-        if state:
-            self._call(
-                {"name": name, "method": "covey/restore", "params": {"state": state["value"]}}
-            )
+        dispatcher = agent._dispatcher(stored.apply)
+        self._instances[name] = _Instance(agent, dispatcher, stored, frozenset(capabilities))
+        if stored.state is not None:
+            params = {"state": self.state(name)}
+            self._call({"name": name, "method": "covey/restore", "params": params})
+
+    def state(self, name: str) -> Any:
+        """Returns the saved state of an agent as JSON values, or `None` before its first change."""
+        return _json.plain(self._instances[name].stored.state)
 
     def stub(
         self, name: str, capabilities: Iterable[str] = (), /, **methods: Callable[..., Any]

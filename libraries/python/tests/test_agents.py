@@ -144,6 +144,18 @@ class Methods(InCluster):
         results = covey.broadcast("fan", "cheer")
         self.assertEqual((results["ann"], type(results["bob"])), (1, covey.RemoteError))
 
+    def test_call_with_retries_has_a_key_of_its_own(self):
+        requests = []
+        self.cluster.commands["agent.call"] = lambda params: {"value": requests.append(params)}
+        orders = covey.named("orders", retry=True)
+
+        covey.call(orders, "add")
+        asyncio.run(covey.acall(orders, "add"))
+        covey.call(covey.named("orders", key="mine", retry=True), "add")
+
+        keys = [request["key"] for request in requests if request["retry"]]
+        self.assertEqual((len(set(keys)), keys[2]), (3, "mine"))
+
     def test_capability_skips_an_agent_that_is_gone(self):
         self.cluster.stub("ann", who=lambda: "ann")
         self.cluster.commands["name.search"] = lambda _: {"names": [{"id": "ann"}, {"id": "gone"}]}
@@ -288,18 +300,6 @@ class State(InCluster):
         with self.start_hall() as hall:
             self.assertEqual(hall, Hall(takings=1))
 
-    def test_large_state_that_cannot_be_saved_confirms_no_further_change(self):
-        state = self.start_hall()
-        for entry in ("x" * 50_000, datetime.date.min):
-            with state as hall:
-                hall.recent.append((entry, 1))
-
-        self.assertRaises(covey.RemoteError, self.start_hall)
-        with self.assertRaisesRegex(TypeError, "can't be saved"), state as hall:
-            hall.takings = 1
-        with state as hall:
-            hall.recent.pop()
-
     def test_state_cannot_be_changed_before_it_is_restored(self):
         self.assertRaisesRegex(RuntimeError, "in handlers", covey.Agent().state(Hall).__enter__)
 
@@ -325,13 +325,16 @@ class Start(unittest.TestCase):
         greeter = (EXAMPLES / "python/agent.py").read_text()
         initialize = '{"id": 0, "method": "initialize", "params": {"keeps_state": false}}\n'
 
-        for code, variables, missing in [
-            (greeter, {}, "--messages"),
-            (greeter, {"COVEY_MESSAGES": "1"}, "--keep-state"),
-            (greeter.replace("agent.run()", ""), {"COVEY_MESSAGES": "1"}, "agent.run()"),
+        is_agent = {"COVEY_MESSAGES": "1"}
+
+        for code, variables, line, missing in [
+            (greeter, {}, initialize, "--messages"),
+            (greeter, is_agent, initialize, "--keep-state"),
+            (greeter, is_agent, initialize.replace("false", "true"), "too old"),
+            (greeter.replace("agent.run()", ""), is_agent, initialize, "agent.run()"),
         ]:
             command, environment = [sys.executable, "-Bc", code], {**os.environ, **variables}
             run = subprocess.run(
-                command, input=initialize, env=environment, capture_output=True, text=True
+                command, input=line, env=environment, capture_output=True, text=True
             )
             self.assertIn(missing, run.stderr)
