@@ -23,7 +23,10 @@ const TABLES: &str = include_str!("../migrations/0013_tables.sql");
 /// file in the folder, add a step here too, even if it is only `SELECT 1`.
 ///
 /// A released step never changes. "Formats" in `docs/internals/storage.md` has the other rules.
-pub(super) const STEPS: &[&str] = &[];
+pub(super) const STEPS: &[&str] = &[
+    // The state of agents is in data sets. Format 13 would start them from the table `snapshot`.
+    "SELECT 1",
+];
 
 /// Format that this version writes.
 #[expect(clippy::cast_possible_wrap, reason = "a handful of steps")]

@@ -94,11 +94,13 @@ pub enum InternalEvent {
     WriteLocalClaim(Name, Option<Arc<NameClaimRecord>>),
     /// An agent of this node accepts messages.
     AgentRunning(Arc<AgentSpec>, Epoch),
+    /// An instance of this node ends for a restart, update or move; [`Self::AgentGone`] follows.
+    AgentMakesWay(Name, Epoch),
     /// An agent of this node no longer accepts messages.
     AgentGone(Name, Epoch),
-    /// An agent instance with state hand-off started and waits for its state.
-    AgentAwaitsState(Name, Epoch),
-    /// An agent instance with a data folder started and waits for its data.
+    /// The conversion of an agent's state waits for an offline member.
+    ConversionWaits(Name),
+    /// An agent instance with a state or a data folder started and waits for its data.
     AgentAwaitsData(Arc<AgentSpec>, Epoch),
     /// Progress of the hand-off of an agent instance from this node to a remote node.
     HandOff(Name, Epoch, HandOffStep),

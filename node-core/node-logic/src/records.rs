@@ -54,8 +54,8 @@ pub use item::{
     RecordVersion, Scheduling, SharedKey, SharedValue, StartFailure, StoppedServices,
 };
 pub use migration::{
-    DrainProgress, Freeze, MigrationFailure, MigrationStatus, PlannedMove, RebalancePlan, Snapshot,
-    SnapshotVersion,
+    Conversion, ConversionStage, DrainProgress, Freeze, MigrationFailure, MigrationStatus,
+    PlannedMove, RebalancePlan, Snapshot, SnapshotVersion,
 };
 pub use model_key::{KeyUsage, KeyUsageRecord, ModelKeyRecord, UsageDate};
 pub use paths::{ClientPath, PathFault, PathReport, ProxyRoute, ReverseProxy};

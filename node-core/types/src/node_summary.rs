@@ -67,6 +67,9 @@ pub struct NodeSummary {
     /// its own profile for each request.
     #[serde(default)]
     pub managed: bool,
+    /// `true` if the node keeps the state of agents in data sets, and not in its database.
+    #[serde(default)]
+    pub commits_state: bool,
 }
 
 impl NodeSummary {
@@ -103,6 +106,7 @@ impl NodeSummary {
             can_confine: false,
             outside_servers: Vec::new(),
             managed: false,
+            commits_state: true,
         }
     }
 }

@@ -18,7 +18,8 @@ use crate::{
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue, StepDown},
     supervision::{
-        Lineage, LocalView, desired_state, discarded, disk_faults, exclusions_of, step_down,
+        Lineage, LocalView, conversion::conversion_of, desired_state, discarded, disk_faults,
+        exclusions_of, step_down,
     },
 };
 
@@ -43,6 +44,20 @@ impl DataService {
         let Some(node) = lineage.awaited_member() else {
             return Self::order_step_down(actor, name.clone(), &lineage, view, out);
         };
+
+        // The checkpoints on the other members are no snapshots, but the agent continues from them.
+        if lineage.conversion_gate().is_some()
+            && let Some(desired) = desired_state(view.gossip, &name)
+        {
+            let mut conversion = conversion_of(&desired, view);
+            conversion.skipped.insert(node);
+            let value = SharedValue::Conversion(Arc::new(conversion));
+            out.write_shared(SharedKey::Conversion(name.clone()), value);
+
+            out.event_by(actor, EventKind::DataLossAccepted { name, node });
+            return Ok(());
+        }
+
         let Some(version) = lineage.head_version() else {
             return Err(DataError::NotWaiting { name });
         };
@@ -84,7 +99,8 @@ impl DataService {
             .iter()
             .find(|fault| fault.affects(&name));
         let disk = fault.map(|fault| fault.disk.clone());
-        let step_down = StepDown { set: primary.set, disk, current: None, is_accepted: true };
+        let step_down =
+            StepDown { set: primary.set, disk, current: None, is_accepted: true, is_fence: false };
         out.write_shared(
             SharedKey::StepDown(node, name.clone()),
             SharedValue::StepDown(Arc::new(step_down)),
@@ -170,5 +186,6 @@ pub(super) fn way_out(name: &Name, lineage: &Lineage<'_>, view: LocalView<'_>) -
         copy_on: Some(node),
         loss: DataLoss::Unknown,
         needs_primary: false,
+        ends_in: None,
     })
 }

@@ -20,6 +20,7 @@ mod copies;
 mod loss;
 mod originals;
 mod synchronous;
+mod unattended;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -81,7 +82,7 @@ pub struct DataService {
 struct Evaluation<'a> {
     me: NodeId,
     name: &'a Name,
-    /// Desired state; `None` for an agent that was removed, or has no data folder.
+    /// Desired state; `None` for an agent that was removed, or has no data.
     desired: Option<DesiredState<'a>>,
     lineage: Lineage<'a>,
     /// Whether this node has synchronized its records with the primary; see
@@ -211,7 +212,8 @@ impl DataService {
             ) if self.agents.contains_key(name) => {
                 self.dirty.insert(name.clone());
             }
-            InternalEvent::SharedChanged(SharedKey::Replacement(name)) => {
+            InternalEvent::SharedChanged(SharedKey::Replacement(name))
+            | InternalEvent::ConversionWaits(name) => {
                 self.mark_dirty(view.now, name);
             }
             InternalEvent::SharedChanged(SharedKey::Spec(name) | SharedKey::Intent(name)) => {
@@ -299,6 +301,9 @@ impl DataService {
 
         if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
             update.prepare_data(view.now.wall, name, &mut start);
+            if spec.handoff.state {
+                update.keep_state(lineage, &mut start);
+            }
             update.label_late_data(view.now.wall, lineage, &mut start);
             if rollback::cancel_if_lost(name, &start, lineage, view, out) {
                 return None;
@@ -379,7 +384,7 @@ impl DataService {
                 continue;
             };
             let desired =
-                desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
+                desired_state(view.gossip, name).filter(|desired| desired.spec.keeps_state());
             let lineage = Lineage::of(name, view);
 
             let primary = lineage.primary().map(|primary| primary.node);
@@ -412,6 +417,7 @@ impl DataService {
             // decisions until it has settled, that is, has had the chance to catch up.
             if supervision.is_settled() && !supervision.is_leaving() {
                 evaluation.decide_primary(local, is_sweeping, out);
+                evaluation.continue_unattended(local, out);
             }
             evaluation.request_operations(local, supervision, out);
             if supervision.is_settled() {
@@ -539,7 +545,7 @@ impl DataService {
         let local = self.agents.get(name)?;
         let lineage = Lineage::of(name, view);
         let mut status = DataStatus::from_lineage(&lineage);
-        status.wait = Self::overdue_wait(name, local, &lineage, view);
+        status.wait = Self::overdue_wait(self.me, name, local, &lineage, view);
         status.way_out = super::command::way_out(name, &lineage, view);
 
         // The last snapshot of an agent that has just stopped needs time to reach a second node.
@@ -558,6 +564,7 @@ impl DataService {
     /// Returns the wait of an agent for its absent primary, once the wait has outlasted the time in
     /// which a takeover normally begins.
     fn overdue_wait(
+        me: NodeId,
         name: &Name,
         local: &LocalData,
         lineage: &Lineage<'_>,
@@ -565,7 +572,7 @@ impl DataService {
     ) -> Option<DataWait> {
         let primary = lineage.awaited_member()?;
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run)?;
-        let folder = desired.spec.data.as_ref()?;
+        let folder = desired.spec.stored_data()?;
 
         let waited = local
             .waiting_since
@@ -595,6 +602,7 @@ impl DataService {
                 _ => DataLoss::Unknown,
             },
             needs_primary: lineage.needs_originals(),
+            ends_in: super::unattended::time_left(me, &desired, lineage, waited, view),
         })
     }
 
@@ -621,7 +629,7 @@ impl Evaluation<'_> {
     fn update_local(&self, local: &mut LocalData) {
         let now = self.view.now.at;
         let lineage = &self.lineage;
-        let folder = self.desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
+        let folder = self.desired.as_ref().and_then(|desired| desired.spec.stored_data());
         local.expire(now, folder);
         local.evaluated_at = self.view.now.wall;
 
@@ -958,7 +966,7 @@ impl Evaluation<'_> {
 /// Handles a program that gets a data folder after it has run without one. The new folder then
 /// starts with the files that the program left in its temporary folder, instead of being empty.
 fn adopt_written_files(start: &mut DataStart, desired: &DesiredState<'_>, view: LocalView<'_>) {
-    if !start.version().is_empty() {
+    if desired.spec.data.is_none() || !start.version().is_empty() {
         return;
     }
 

@@ -50,14 +50,17 @@ pub(super) fn verdict(
         return Err(TakeoverDelay::NoCurrentCopy);
     }
     let primary = lineage.primary().ok_or(TakeoverDelay::NoCurrentCopy)?;
-    let folder = desired.spec.data.as_ref().ok_or(TakeoverDelay::NoCurrentCopy)?;
+    let folder = desired.spec.stored_data().ok_or(TakeoverDelay::NoCurrentCopy)?;
 
     // These agents are configured to continue from any copy rather than to keep waiting, or a person
     // has said so.
     let step_down = step_down(view.gossip, primary.node, &desired.name);
     let is_accepted = step_down.is_some_and(|step_down| step_down.is_accepted);
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
-    if is_accepted || is_unattended || desired.spec.class == PartitionClass::AnyPartition {
+    // A state that ran in every partition would lose the answered changes of all but one.
+    let runs_anywhere =
+        desired.spec.class == PartitionClass::AnyPartition && !desired.spec.handoff.state;
+    if is_accepted || is_unattended || runs_anywhere {
         let head = lineage.written_head().ok_or(TakeoverDelay::NoCurrentCopy)?;
         return Ok((PrimaryState::Lost(head.version.clone()), TakeoverReason::AnyCopy));
     }

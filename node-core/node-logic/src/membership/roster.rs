@@ -64,7 +64,7 @@ impl Roster {
         let cluster = own_certificate.cluster;
         let revoked = collect_limits(own_certificate, shared);
 
-        let certificates = shared.iter().filter_map(|(key, value)| match (key, value) {
+        let certificates = shared.without_crdts().filter_map(|(key, value)| match (key, value) {
             (SharedKey::Member(node), SharedValue::Member(certificate)) => {
                 Some((*node, &**certificate))
             }
@@ -193,7 +193,7 @@ fn collect_limits(own_certificate: &Certificate, shared: &SharedValues) -> Revoc
     }
     revoked.accept_successions(own_certificate);
 
-    for (key, value) in shared.iter() {
+    for (key, value) in shared.without_crdts() {
         if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
             // A succession can undo a demotion, but not a removal. Only a demotion has a `role`.
             let is_lifted = limit.role.is_some()
@@ -338,6 +338,8 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::Freeze
         | SharedKey::Drill(_)
         | SharedKey::Discarded(_)
+        | SharedKey::UnattendedData(_)
+        | SharedKey::UnattendedNode(_)
         | SharedKey::Rebalance => Role::Operator,
 
         // Every member reports the problems of its own computer.
@@ -364,10 +366,14 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // A node steps down by itself. A person makes it do so, and lets its agents return.
         SharedKey::StepDown(subject, _) if *subject == node => Role::Worker,
         SharedKey::StepDown(..) => Role::Operator,
+        // Any member that may keep an agent's state can be its importer.
+        SharedKey::Conversion(_) => Role::Worker,
 
         // These keys name the only node that may write them.
         SharedKey::Edit(_, editor) if *editor == node => Role::Operator,
-        SharedKey::ModelKeyUsage(subject) if *subject == node => Role::Worker,
+        SharedKey::ModelKeyUsage(subject) | SharedKey::Converted(subject) if *subject == node => {
+            Role::Worker
+        }
         SharedKey::Tally(_, writer) | SharedKey::Variable(_, writer) if writer.node == node => {
             Role::Worker
         }
@@ -381,6 +387,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         }
         SharedKey::Edit(..)
         | SharedKey::ModelKeyUsage(_)
+        | SharedKey::Converted(_)
         | SharedKey::Tally(..)
         | SharedKey::Variable(..)
         | SharedKey::NodeName(_)

@@ -1,8 +1,9 @@
 //! Messages of agent migration.
 //!
 //! In a *hand-off*, the source sends `Offer`, and the target answers with `Accept` and later
-//! `Ready`. The agent's state then travels in chunks, and the target ends with `Done`. The same
-//! chunks carry the states that `StoreSnapshot`, `Fetch` and `Merge` refer to.
+//! `Ready`. The description of the last snapshot then travels in chunks, and the target ends with
+//! `Done`. The same chunks answer a `Fetch`. *Old* members and their *checkpoints* are explained in
+//! `migration::conversion`.
 
 use covey_types::{
     agent::AgentState,
@@ -67,25 +68,23 @@ pub enum MigrationMessage {
     /// Ends the transfer as failed.
     ///
     /// In a hand-off, the sender does not run the agent and will not start it. After `Fetch`, the
-    /// sender has no such snapshot. After `StoreSnapshot`, the sender does not store the snapshot.
+    /// sender has no such checkpoint.
     Failed { id: TransferId, reason: String },
     /// Requests the status of a transfer.
     Ask { id: TransferId },
-    /// Withdraws an offer before the whole state was sent, or the spare copy of a snapshot that
-    /// the transfer delivered.
+    /// Withdraws an offer before the whole state was sent.
     Cancel { id: TransferId },
-    /// Asks the receiver to store a snapshot; its chunks follow.
+    /// Request of an old member to store a checkpoint; answered by `NoRoom`.
     StoreSnapshot { id: TransferId, name: Name, version: SnapshotVersion },
-    /// Requests the stored snapshot of an agent.
+    /// Requests the checkpoint of an agent.
     Fetch { id: TransferId, name: Name },
-    /// Offers the state of a duplicate instance that had to stop after a partition, to be merged
-    /// into the surviving instance. Its chunks follow.
+    /// Offer of an old member with the state of a duplicate instance; ignored.
     Merge {
         id: TransferId,
         name: Name,
         /// Epoch of the instance that lost.
         epoch: Epoch,
     },
-    /// States that the sender has no room for the snapshots of an agent.
+    /// Makes an old member send the checkpoints of an agent elsewhere.
     NoRoom { name: Name },
 }

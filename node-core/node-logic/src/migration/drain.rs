@@ -78,7 +78,7 @@ impl HandOverReason {
         match self {
             Self::Sleep => !stays_on_laptop(me, desired, view),
             Self::Departure => desired.intent.owner != me,
-            Self::Shutdown => desired.spec.data.is_some() && !stays_on_laptop(me, desired, view),
+            Self::Shutdown => desired.spec.keeps_state() && !stays_on_laptop(me, desired, view),
         }
     }
 }

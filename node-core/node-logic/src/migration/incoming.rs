@@ -12,7 +12,6 @@ use std::{
 
 use covey_types::{
     DurationExt as _,
-    agent::AgentState,
     event::{EventKind, MoveCause},
     ids::{Epoch, Name, NodeId},
     time::{Instant, Now},
@@ -27,7 +26,7 @@ use crate::{
     },
     outbox::{Effect, InternalEvent, LogEntry, Outbox},
     records::RecordVersion,
-    supervision::{Update, desired_state, exclusions_of, status_of},
+    supervision::{Update, conversion::may_be_old, desired_state, exclusions_of, status_of},
 };
 
 /// Offer of another node to hand an agent over.
@@ -88,25 +87,6 @@ enum IncomingStage {
     Restoring,
 }
 
-/// Completely received state of an instance.
-#[derive(Debug)]
-pub(super) struct ReceivedState {
-    pub(super) name: Name,
-    pub(super) epoch: Epoch,
-    pub(super) state: AgentState,
-}
-
-/// Result of passing a chunk of a state to the incoming hand-offs.
-#[derive(Debug)]
-pub(super) enum ChunkOutcome {
-    /// The chunk belongs to no hand-off, so it may be part of another kind of transfer.
-    Unrelated,
-    /// The chunk belongs to a hand-off, and the caller has nothing left to do.
-    Handled,
-    /// The chunk completed this state, which the instance now restores.
-    Restoring(ReceivedState),
-}
-
 /// Incoming hand-offs, and the results of recent ones.
 #[derive(Debug)]
 pub(super) struct IncomingHandOffs {
@@ -143,6 +123,7 @@ impl IncomingHandOffs {
     /// Returns the reason why this node rejects an agent; `None` if it accepts.
     fn refusal(
         &self,
+        from: NodeId,
         name: &Name,
         serial: u64,
         cause: MoveCause,
@@ -155,6 +136,12 @@ impl IncomingHandOffs {
         };
         if is_evacuating {
             return Some("the computer accepts no agents".to_owned());
+        }
+
+        if desired.spec.handoff.state && may_be_old(view.gossip, from) {
+            return Some(
+                "the computer has a newer Covey, so the agent moves by a restart".to_owned(),
+            );
         }
 
         let intent = &desired.intent;
@@ -211,7 +198,7 @@ impl IncomingHandOffs {
             self.on_ask(now, from, id, out);
             return;
         }
-        if let Some(reason) = self.refusal(&name, serial, cause, is_evacuating, context) {
+        if let Some(reason) = self.refusal(from, &name, serial, cause, is_evacuating, context) {
             self.send_result(key, MigrationMessage::Failed { id, reason }, out);
             return;
         }
@@ -265,6 +252,7 @@ impl IncomingHandOffs {
     }
 
     /// Handles a chunk of a state, and passes the state to the instance once it is complete.
+    /// Returns `false` if the chunk belongs to no hand-off.
     pub(super) fn on_chunk(
         &mut self,
         now: Now,
@@ -272,25 +260,25 @@ impl IncomingHandOffs {
         id: TransferId,
         chunk: Chunk<'_>,
         out: &mut Outbox,
-    ) -> ChunkOutcome {
+    ) -> bool {
         let key = HandOffKey { from, id };
         let Some(incoming) = self.hand_offs.get_mut(&key) else {
-            return ChunkOutcome::Unrelated;
+            return false;
         };
         incoming.last_message = now.at;
         let IncomingStage::AwaitingState(receiving) = &mut incoming.stage else {
-            return ChunkOutcome::Handled;
+            return true;
         };
 
         let state = match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Whole(state) => state,
             ChunkResult::Part(bytes) => {
                 send(from, MigrationMessage::Ack { id, bytes }, out);
-                return ChunkOutcome::Handled;
+                return true;
             }
             ChunkResult::TooLong => {
                 self.cancel(key, "the state is too large", out);
-                return ChunkOutcome::Handled;
+                return true;
             }
         };
 
@@ -298,12 +286,10 @@ impl IncomingHandOffs {
         let name = incoming.name.clone();
         let epoch = incoming.epoch;
         out.internal_event(InternalEvent::Arrived(name.clone(), epoch));
-        if !incoming.restores_state {
-            return ChunkOutcome::Handled;
+        if incoming.restores_state {
+            out.effect(Effect::RestoreAgent { name, epoch, state: Some(state) });
         }
-
-        out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state.clone()) });
-        ChunkOutcome::Restoring(ReceivedState { name, epoch, state })
+        true
     }
 
     /// Tells the source that the instance has started, and now waits for its state.

@@ -1,8 +1,8 @@
 //! State transitions of the migration service.
 //!
 //! The node passes messages, internal events and timeouts to [`Migration`], which forwards them to
-//! its parts: hand-offs in both directions, copies of snapshots, and conflicting states. New moves
-//! start only in [`Migration::advance`].
+//! its parts: hand-offs in both directions, and the conversion of checkpoints. New moves start only
+//! in [`Migration::advance`].
 //!
 //! A *hand-off* moves one running agent to another node. During an *evacuation*, the node gives up
 //! its agents and accepts none. That happens when a user drains it, when it leaves gracefully, and
@@ -14,42 +14,42 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use covey_types::{
     agent::{AgentPhase, AgentState},
     event::{EventKind, MoveCause},
-    ids::{Epoch, Name, NodeId, Ticket},
+    ids::{Epoch, Name, NodeId},
     time::{Instant, Now},
 };
 
 use crate::{
     gossip::GossipState,
     membership::Membership,
-    message::{MigrationMessage, TransferId},
+    message::MigrationMessage,
     migration::{
         MigrationContext,
-        copies::{SnapshotCopies, newest_snapshot},
+        conversion::Conversions,
         drain::{Evacuation, EvacuationDeadline, HandOverReason},
-        incoming::{ChunkOutcome, HandOffOffer, IncomingHandOffs, ReceivedState},
+        incoming::{HandOffOffer, IncomingHandOffs},
         outgoing::{EndedHandOff, HandOffCause, OutgoingHandOffs},
         queue::{NewNodeChecks, PlannedMoves},
         returns::Returns,
         senders::is_authorised,
-        state_conflicts::StateConflicts,
         transfer::{Chunk, send},
     },
     outbox::{InternalEvent, Liveness, Outbox},
     records::{
         ForwardingRecord, MigrationStatus, NodeRecord, NodeRecordKey, Scheduling, SharedKey,
-        SharedValue, Snapshot, SnapshotVersion,
+        SharedValue, Snapshot,
     },
-    supervision::{LocalView, Update, desired_state, freeze_of, move_trial, status_of},
+    supervision::{
+        LocalView, Update, conversion::may_be_old, desired_state, freeze_of, move_trial, status_of,
+    },
 };
 
-/// All migrations of agents and transfers of snapshots that involve this node.
+/// All migrations of agents and conversions of their state that involve this node.
 #[derive(Debug)]
 pub struct Migration {
     me: NodeId,
     outgoing: OutgoingHandOffs,
     incoming: IncomingHandOffs,
-    copies: SnapshotCopies,
-    state_conflicts: StateConflicts,
+    conversions: Conversions,
     /// Agents on this node that wait for their hand-off to the node to which they are pinned.
     pinned_elsewhere: BTreeMap<Name, NodeId>,
     /// Drain, leave or hand-over in progress.
@@ -72,15 +72,14 @@ impl Migration {
     /// Maximum duration of a drain: a week.
     pub const MAX_DRAIN: Duration = Duration::from_hours(7 * 24);
 
-    /// Creates the service with the snapshots on disk.
+    /// Creates the service with the checkpoints in the database.
     #[must_use]
-    pub fn new(now: Now, me: NodeId, snapshots: Vec<(Name, Snapshot)>) -> Self {
+    pub fn new(now: Now, me: NodeId, checkpoints: Vec<(Name, Snapshot)>) -> Self {
         Self {
             me,
             outgoing: OutgoingHandOffs::new(me),
             incoming: IncomingHandOffs::new(me),
-            copies: SnapshotCopies::new(now, me, snapshots),
-            state_conflicts: StateConflicts::new(me),
+            conversions: Conversions::new(now, me, checkpoints),
             pinned_elsewhere: BTreeMap::new(),
             evacuation: None,
             new_node_checks: NewNodeChecks::default(),
@@ -91,17 +90,11 @@ impl Migration {
         }
     }
 
-    /// Publishes the versions of the snapshots on disk, and continues a drain.
+    /// Publishes the versions of the checkpoints, and continues a drain.
     pub fn begin(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
-        self.copies.publish_versions(out);
+        self.conversions.begin(view, out);
         self.returns.begin(view);
         self.on_scheduling(now, self.me, view, out);
-    }
-
-    /// Returns the version of the snapshot of `name` on this node.
-    #[must_use]
-    pub fn snapshot_version(&self, name: &Name) -> Option<SnapshotVersion> {
-        self.copies.get(name).map(|snapshot| snapshot.version)
     }
 
     /// Returns the node that hands an agent over to the local instance with this epoch.
@@ -165,12 +158,7 @@ impl Migration {
         self.dirty = true;
 
         match event {
-            InternalEvent::AgentAwaitsState(name, epoch) => {
-                self.copies.on_instance_start(name, *epoch, view, out);
-            }
             InternalEvent::AgentRunning(spec, epoch) => {
-                self.copies.on_instance_running(&spec.name, *epoch, view, out);
-
                 let version = view.gossip.agent_records_version(self.me);
                 self.incoming
                     .on_instance_running(now, &spec.name, *epoch, version, out);
@@ -180,58 +168,31 @@ impl Migration {
             }
             InternalEvent::AgentGone(name, epoch) => {
                 self.outgoing.on_instance_end(name, *epoch, out);
-                self.copies.on_instance_end(name, *epoch);
                 self.incoming
                     .on_failed(name, *epoch, "the agent stopped before it ran", out);
-                self.state_conflicts.on_instance_end(name, *epoch, view, out);
             }
-            InternalEvent::ClaimLost { name, epoch, winner } => {
-                self.on_claim_lost(name, *epoch, *winner, view);
-                self.outgoing.on_overtaken(name, view, out);
-            }
+            InternalEvent::ClaimLost { name, .. } => self.outgoing.on_overtaken(name, view, out),
             InternalEvent::RecordChanged(node, NodeRecordKey::Agent(name)) if *node != self.me => {
                 self.end_if_running_at_target(*node, name, view, out);
+                self.conversions.on_status(*node, name, view);
             }
             InternalEvent::LivenessChanged(node, Liveness::Present) => {
                 self.new_node_checks.on_node_available(now, *node);
                 self.returns.on_node_available(*node, view);
             }
             InternalEvent::LivenessChanged(node, Liveness::Absent) => {
-                self.on_node_down(*node, view, out);
+                self.on_node_down(*node, out);
             }
             InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
                 self.on_intent(name, view, out);
             }
-            InternalEvent::Synced(node) => self.copies.on_synced(*node),
+            InternalEvent::Synced(node) => self.conversions.on_synced(*node),
             InternalEvent::SharedChanged(SharedKey::Freeze) => self.on_freeze(now, view),
             InternalEvent::SharedChanged(SharedKey::Scheduling(node)) => {
                 self.on_scheduling(now, *node, view, out);
             }
             _ => {}
         }
-    }
-
-    /// Handles a local instance that has lost the agent's name to an instance on `winner`, as after
-    /// a partition. Its state is queued for a merge into the winner, unless the winner already got
-    /// that state through a hand-off.
-    ///
-    /// Data folders cannot be merged, so they are not offered. `data_folders` decides which is
-    /// used.
-    fn on_claim_lost(&mut self, name: &Name, epoch: Epoch, winner: NodeId, view: LocalView<'_>) {
-        let is_local_instance =
-            status_of(view.gossip, self.me, name).is_some_and(|status| status.epoch == epoch);
-        let supports_hand_off =
-            desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
-        if !is_local_instance || !supports_hand_off || self.outgoing.may_run_at_target(name) {
-            return;
-        }
-
-        let state = self
-            .copies
-            .get(name)
-            .filter(|snapshot| snapshot.version.epoch == epoch)
-            .map(|snapshot| snapshot.state.clone());
-        self.state_conflicts.on_lost(name, epoch, winner, state);
     }
 
     /// Ends a hand-off if the gossip shows the agent running on the target. The target's own
@@ -254,17 +215,12 @@ impl Migration {
         }
     }
 
-    fn on_node_down(&mut self, node: NodeId, view: LocalView<'_>, out: &mut Outbox) {
+    fn on_node_down(&mut self, node: NodeId, out: &mut Outbox) {
         self.new_node_checks.on_node_down(node);
         self.returns.on_node_down(node);
-        self.copies.on_node_down(node);
-        self.state_conflicts.on_node_down(node);
+        self.conversions.on_node_down(node);
         self.incoming.on_node_down(node, out);
-
-        let has_newer_snapshot = |name: &Name, epoch: Epoch| {
-            newest_snapshot(name, view).is_some_and(|(version, _)| version.epoch > epoch)
-        };
-        self.outgoing.on_node_down(view.now, node, has_newer_snapshot, out);
+        self.outgoing.on_node_down(node, out);
     }
 
     /// Handles a change of an agent's desired state (its *intent*). If the agent is now pinned to
@@ -422,60 +378,40 @@ impl Migration {
                     return;
                 }
 
+                if may_be_old(view.gossip, from) && !self.is_closed() {
+                    self.conversions.on_offer(now, &name);
+                }
+
                 let offer = HandOffOffer { id, name, epoch, serial, cause };
                 self.incoming.on_offer(from, offer, self.is_closed(), context, out);
             }
             MigrationMessage::Chunk { id, at, total, bytes } => {
-                self.on_chunk(now, from, id, Chunk { at, total, bytes: &bytes.0 }, view, out);
+                let chunk = Chunk { at, total, bytes: &bytes.0 };
+                if !self.incoming.on_chunk(now, from, id, chunk, out) {
+                    self.conversions.on_chunk(now, from, id, chunk, out);
+                }
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
-            MigrationMessage::Cancel { id } => {
-                self.incoming.on_cancel(from, id, out);
-                self.copies.on_cancel(from, id, out);
+            MigrationMessage::Cancel { id } => self.incoming.on_cancel(from, id, out),
+            MigrationMessage::StoreSnapshot { name, .. } => {
+                send(from, MigrationMessage::NoRoom { name }, out);
             }
-            MigrationMessage::StoreSnapshot { id, name, version } => {
-                self.copies.on_store_request(from, id, name, version, out);
+            MigrationMessage::Fetch { id, name } => {
+                self.conversions.checkpoints.on_fetch(from, id, name, out);
             }
-            MigrationMessage::Fetch { id, name } => self.copies.on_fetch(from, id, &name, out),
             MigrationMessage::Ack { id, bytes } => {
-                self.copies.on_ack(from, id, bytes, view, out);
-                self.state_conflicts.on_ack(from, id, bytes, out);
+                self.conversions.checkpoints.on_ack(from, id, bytes, out);
             }
-            MigrationMessage::Merge { id, name, epoch } => {
-                self.state_conflicts.on_offer(from, id, name, epoch, view);
-            }
-            MigrationMessage::Failed { id, .. } => self.copies.on_failed(now, from, id, out),
-            MigrationMessage::NoRoom { name } => {
-                self.copies.on_refusal(from, &name, view, out);
-            }
+            MigrationMessage::Failed { id, .. } => self.conversions.on_failed(from, id),
             // No outgoing hand-off has this id any more, so the target must stop its second
             // instance.
             MigrationMessage::Accept { id } | MigrationMessage::Ready { id } => {
                 send(from, MigrationMessage::Cancel { id }, out);
             }
-            MigrationMessage::Resend { .. } | MigrationMessage::Done { .. } => {}
-        }
-    }
-
-    /// Passes a chunk of a state to the hand-off, snapshot copy or merge to which it belongs.
-    fn on_chunk(
-        &mut self,
-        now: Now,
-        from: NodeId,
-        id: TransferId,
-        chunk: Chunk<'_>,
-        view: LocalView<'_>,
-        out: &mut Outbox,
-    ) {
-        match self.incoming.on_chunk(now, from, id, chunk, out) {
-            ChunkOutcome::Unrelated => {
-                self.copies.on_chunk(from, id, chunk, view, out);
-                self.state_conflicts.on_chunk(from, id, chunk, view, out);
-            }
-            ChunkOutcome::Handled => {}
-            ChunkOutcome::Restoring(ReceivedState { name, epoch, state }) => {
-                self.copies.on_state_arrived(name, epoch, state, view);
-            }
+            MigrationMessage::Resend { .. }
+            | MigrationMessage::Done { .. }
+            | MigrationMessage::Merge { .. }
+            | MigrationMessage::NoRoom { .. } => {}
         }
     }
 
@@ -497,33 +433,9 @@ impl Migration {
         self.outgoing.on_suspended(now, name, epoch, result, out);
     }
 
-    /// Handles a state exported by a running agent.
-    pub fn on_snapshot(
-        &mut self,
-        name: &Name,
-        epoch: Epoch,
-        state: AgentState,
-        view: LocalView<'_>,
-        out: &mut Outbox,
-    ) {
-        self.state_conflicts.on_snapshot(name, epoch, &state, view, out);
-        self.copies.on_snapshot(name, epoch, state, view, out);
-    }
-
-    /// Notes that the disk write `ticket` holds the snapshots stored during the current input.
-    pub fn on_append(&mut self, ticket: Ticket) {
-        self.copies.on_append(ticket);
-    }
-
-    /// Handles the completion of write `ticket`.
-    pub fn on_appended(&mut self, ticket: Ticket, out: &mut Outbox) {
-        self.copies.on_appended(ticket, out);
-    }
-
     /// Discards the data of the old cluster when this node joins another one.
     pub fn reset_for_new_cluster(&mut self, out: &mut Outbox) {
-        self.copies.clear(out);
-        self.state_conflicts.clear();
+        self.conversions.clear(out);
         self.pinned_elsewhere.clear();
     }
 
@@ -532,8 +444,6 @@ impl Migration {
         let view = context.view;
         self.outgoing.on_timeout(now, view, out);
         self.incoming.on_timeout(now, out);
-        self.copies.on_timeout(now, view, out);
-        self.state_conflicts.on_timeout(view, out);
 
         self.dirty = true;
         self.advance(now, context, out);
@@ -555,16 +465,11 @@ impl Migration {
             }
         };
 
-        let timeouts = [
-            next_move,
-            self.outgoing.next_timeout(),
-            self.incoming.next_timeout(),
-            self.state_conflicts.next_timeout(),
-        ];
+        let timeouts = [next_move, self.outgoing.next_timeout(), self.incoming.next_timeout()];
         timeouts
             .into_iter()
             .flatten()
-            .fold(self.copies.next_timeout(), Instant::min)
+            .fold(self.conversions.next_timeout(), Instant::min)
     }
 
     /// Starts the migrations that are due, and publishes their progress.
@@ -578,6 +483,7 @@ impl Migration {
             self.on_hand_off_ended(now, ended, view, out);
         }
 
+        self.conversions.advance(context, out);
         self.start_requested_moves(now, view, out);
         if let Some(evacuation) = &mut self.evacuation {
             evacuation.advance(now, self.me, &mut self.outgoing, context, out);

@@ -115,9 +115,7 @@ impl OutgoingHandOff {
 enum HandedState {
     /// No state: a service runs here until the second instance runs.
     Nothing,
-    /// State that the program exports when it is suspended.
-    Exported,
-    /// Snapshot of the data folder, taken after the end of the program.
+    /// Snapshot of the state or the data folder, taken after the end of the program.
     Folder,
 }
 
@@ -159,15 +157,10 @@ impl OutgoingHandOffs {
     /// Number of forwarding records above which a timer removes the expired ones. Up to this number
     /// they are removed only at the next hand-off, so that an idle cluster sends nothing.
     const MAX_FORWARDING_RECORDS: usize = 64;
-    /// Maximum time for the target to start the second instance; the start of the program itself is
-    /// limited to ten seconds.
-    const PREPARE_TIMEOUT: Duration = Duration::from_secs(15);
     /// Maximum time for the target to start a service, which runs here meanwhile. The target limits
     /// the start of the program, but may have to pull an image of some GiB first.
     const SERVICE_TIMEOUT: Duration = Duration::from_hours(1);
-    /// Maximum time for calls in progress and the export of the state; callers wait meanwhile.
-    const SUSPEND_TIMEOUT: Duration = Duration::from_secs(15);
-    /// Timeout for each of the stages `Preparing` and `Suspending` of an agent with a data folder.
+    /// Timeout for each of the stages `Preparing` and `Suspending` of an agent with a data set.
     ///
     /// In the first stage the target fetches the last snapshot. A gigabit link transfers 400 GB in
     /// this time.
@@ -258,10 +251,8 @@ impl OutgoingHandOffs {
             return true;
         }
 
-        let (state, timeout) = if desired.spec.data.is_some() {
+        let (state, timeout) = if desired.spec.keeps_state() {
             (HandedState::Folder, Self::FOLDER_TIMEOUT)
-        } else if desired.spec.handoff.state {
-            (HandedState::Exported, Self::PREPARE_TIMEOUT)
         } else {
             (HandedState::Nothing, Self::SERVICE_TIMEOUT)
         };
@@ -363,7 +354,7 @@ impl OutgoingHandOffs {
                 self.report_sent_state(&name, out);
             }
             MigrationMessage::Done { version, .. } => {
-                self.complete(now, &name, Some(*version), out);
+                self.complete(now, &name, *version, out);
             }
             MigrationMessage::Failed { reason, .. } => self.fail(&name, reason.clone(), out),
             _ => {}
@@ -379,11 +370,7 @@ impl OutgoingHandOffs {
         };
         let OutgoingHandOff { epoch, state, .. } = *outgoing;
 
-        let timeout = match state {
-            HandedState::Folder => Self::FOLDER_TIMEOUT,
-            HandedState::Exported | HandedState::Nothing => Self::SUSPEND_TIMEOUT,
-        };
-        outgoing.stage = OutgoingStage::Suspending(now.at + timeout);
+        outgoing.stage = OutgoingStage::Suspending(now.at + Self::FOLDER_TIMEOUT);
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Begins));
 
         if state == HandedState::Nothing {
@@ -539,31 +526,16 @@ impl OutgoingHandOffs {
     }
 
     /// Ends the hand-offs to a node that is down.
-    ///
-    /// `has_newer_snapshot` returns `true` if a live node stores a snapshot with a higher epoch
-    /// than the instance here. The target has then run the agent, and the hand-off counts as
-    /// complete.
-    pub(super) fn on_node_down(
-        &mut self,
-        now: Now,
-        node: NodeId,
-        has_newer_snapshot: impl Fn(&Name, Epoch) -> bool,
-        out: &mut Outbox,
-    ) {
-        let affected_agents: Vec<(Name, Epoch)> = self
+    pub(super) fn on_node_down(&mut self, node: NodeId, out: &mut Outbox) {
+        let affected_agents: Vec<Name> = self
             .hand_offs
             .iter()
             .filter(|(_, outgoing)| outgoing.to == node)
-            .map(|(name, outgoing)| (name.clone(), outgoing.epoch))
+            .map(|(name, _)| name.clone())
             .collect();
 
-        for (name, epoch) in affected_agents {
-            if self.may_run_at_target(&name) && has_newer_snapshot(&name, epoch) {
-                let confirmed_version = None;
-                self.complete(now, &name, confirmed_version, out);
-            } else {
-                self.fail(&name, "the other computer went offline".to_owned(), out);
-            }
+        for name in affected_agents {
+            self.fail(&name, "the other computer went offline".to_owned(), out);
         }
     }
 
@@ -604,22 +576,14 @@ impl OutgoingHandOffs {
     }
 
     /// Completes a hand-off. `version` is the version of the target's records that contains the
-    /// agent; it is `None` if the target went down without confirming.
-    fn complete(
-        &mut self,
-        now: Now,
-        name: &Name,
-        version: Option<RecordVersion>,
-        out: &mut Outbox,
-    ) {
+    /// agent.
+    fn complete(&mut self, now: Now, name: &Name, version: RecordVersion, out: &mut Outbox) {
         let Some(outgoing) = self.hand_offs.remove(name) else {
             return;
         };
         let OutgoingHandOff { to, epoch, cause, has_instance_ended, .. } = outgoing;
 
-        if let Some(version) = version {
-            self.publish_forwarding_record(now, name, to, version, out);
-        }
+        self.publish_forwarding_record(now, name, to, version, out);
         if !has_instance_ended {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         }
@@ -662,8 +626,11 @@ impl OutgoingHandOffs {
 
 /// Returns the reason why the data of an agent cannot leave `node`, if its snapshots fail there.
 pub(super) fn snapshot_failure(node: NodeId, name: &Name, view: LocalView<'_>) -> Option<String> {
-    if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state) {
-        return status_of(view.gossip, node, name)?.service_fault.clone();
+    // The fault of an agent with a state is that it cannot save that state.
+    if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state)
+        && let Some(fault) = &status_of(view.gossip, node, name)?.service_fault
+    {
+        return Some(fault.clone());
     }
 
     let failure = data_record(view.gossip, node, name)?.failure.as_ref()?;

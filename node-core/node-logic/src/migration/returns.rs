@@ -308,6 +308,6 @@ fn is_displaced(desired: &DesiredState<'_>, node: NodeId, returned: &ReturnedNod
 
     let is_stack = desired.spec.compose_project().is_some() && desired.intent.pin.is_none();
     returned.early_agents.contains(&desired.name)
-        && desired.spec.data.is_none()
+        && !desired.spec.keeps_state()
         && (is_stack || obstacle(desired).is_none())
 }

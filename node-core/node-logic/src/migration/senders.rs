@@ -8,10 +8,13 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use super::backup_nodes::may_have_state;
 use crate::{
     message::MigrationMessage,
-    supervision::{LocalView, desired_state, placement::is_keeper, status_of, summary_of},
+    supervision::{
+        DesiredState, LocalView, desired_state,
+        placement::{is_keeper, is_permitted},
+        status_of, summary_of,
+    },
 };
 
 /// Returns `true` if the member `sender` may send `message` to the node `me`.
@@ -23,10 +26,6 @@ pub(super) fn is_authorised(
 ) -> bool {
     match message {
         MigrationMessage::Fetch { name, .. } => may_hold(sender, name, view),
-        MigrationMessage::StoreSnapshot { name, .. } | MigrationMessage::Merge { name, .. } => {
-            may_hold(sender, name, view)
-                || (may_run_agents(sender, view) && has_instance(sender, name, view))
-        }
         // A node that is no longer allowed to run an agent must still be able to pass it on, if it
         // has the only instance.
         MigrationMessage::Offer { name, .. } => {
@@ -43,7 +42,27 @@ pub(super) fn is_authorised(
         | MigrationMessage::Ask { .. }
         | MigrationMessage::Cancel { .. }
         | MigrationMessage::NoRoom { .. } => true,
+        // Only old members send these, and this node stores nothing for them.
+        MigrationMessage::StoreSnapshot { .. } | MigrationMessage::Merge { .. } => true,
     }
+}
+
+/// Returns `true` if a member may receive the state and the files of an agent.
+///
+/// The agent's owner chooses which members to trust with them. A trusted member still declines
+/// another user's agent if it is set to accept only its own user's programs.
+pub(crate) fn may_have_state(
+    desired: &DesiredState<'_>,
+    node: NodeId,
+    view: LocalView<'_>,
+) -> bool {
+    let Some(summary) = summary_of(view.gossip, node) else {
+        return false;
+    };
+
+    is_keeper(desired.spec, &desired.intent, node, view.roster.role(node))
+        && is_permitted(desired.spec, &desired.intent, node, summary)
+        && (summary.commits_state || !desired.spec.handoff.state)
 }
 
 /// Returns `true` if `node` may hold the state of an agent, as far as this node can tell.
@@ -64,7 +83,8 @@ fn may_hold(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
         return false;
     }
 
-    summary_of(view.gossip, node).is_none() || may_have_state(&desired, node, view)
+    summary_of(view.gossip, node)
+        .is_none_or(|summary| is_permitted(desired.spec, &desired.intent, node, summary))
 }
 
 fn may_run_agents(node: NodeId, view: LocalView<'_>) -> bool {

@@ -1,6 +1,6 @@
-//! Requests for snapshots, with providers that the test scripts.
+//! Rights to the state of an agent.
 
-use std::{iter, sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use covey_types::{
     agent::{AgentPhase, AgentSpec, AgentStatus, DataSetId, Intent, Program, Runtime},
@@ -12,49 +12,20 @@ use covey_types::{
 };
 use ed25519_dalek::SigningKey;
 
-use super::{copies::SnapshotCopies, senders::is_authorised};
+use super::senders::is_authorised;
 use crate::{
     gossip::{GossipState, shared::SharedValues},
     membership::{Membership, Roster},
-    message::{
-        DetectorMessage, GossipDelta, LivenessVersion, Message, MigrationMessage, ShardDelta,
-        TransferId,
-    },
-    outbox::{Effect, Outbox},
+    message::{GossipDelta, MigrationMessage, ShardDelta, TransferId},
+    outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue, SnapshotVersion},
     supervision::LocalView,
 };
 
 const ME: NodeId = NodeId([0; 32]);
-/// Nodes that publish the same snapshot, in the order in which they are asked.
+/// Nodes that publish the same checkpoint.
 const PROVIDERS: [NodeId; 2] = [NodeId([2; 32]), NodeId([1; 32])];
 const NOW: Now = Now { at: Instant(1_000_000), wall: Wall(1_000) };
-
-#[test]
-fn each_silent_provider_is_asked_equally_often() {
-    let name = Name::new("counter").unwrap();
-    let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
-    let gossip = gossip_with_snapshots(&name, &mut out);
-    let roster = roster();
-    let membership = live_providers(&roster, &mut out);
-    let mut view =
-        LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
-    let mut copies = SnapshotCopies::new(NOW, ME, Vec::new());
-
-    copies.on_instance_start(&name, Epoch(2), view, &mut out);
-    for _ in 0..30 {
-        view.now.at = view.now.at + Duration::from_secs(1);
-        copies.on_timeout(view.now, view, &mut out);
-    }
-
-    let requests = iter::from_fn(|| out.poll_effect()).filter_map(|effect| {
-        let Effect::Send { to, message: Message::Migration(message) } = effect else {
-            return None;
-        };
-        matches!(message, MigrationMessage::Fetch { .. }).then_some(to)
-    });
-    assert_eq!(requests.collect::<Vec<_>>(), PROVIDERS.map(|provider| [provider; 9]).concat());
-}
 
 /// Regression: an observer could read the state of any agent, and replace it.
 #[test]
@@ -77,12 +48,9 @@ fn only_hosts_read_and_write_the_state_of_an_agent() {
     let membership = Membership::new(NOW, ME, Incarnation(1));
     let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let (id, epoch) = (TransferId(1), Epoch(1));
-    let version = SnapshotVersion { epoch, seq: 2, data_set: DataSetId::default() };
 
     for message in [
         MigrationMessage::Fetch { id, name: name.clone() },
-        MigrationMessage::StoreSnapshot { id, name: name.clone(), version },
-        MigrationMessage::Merge { id, name: name.clone(), epoch },
         MigrationMessage::Offer { id, name, epoch, serial: 1, cause: None },
     ] {
         let senders = [worker, observer, NodeId([9; 32])];
@@ -117,12 +85,9 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
     let membership = Membership::new(NOW, ME, Incarnation(1));
     let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let (id, epoch) = (TransferId(1), Epoch(1));
-    let version = SnapshotVersion { epoch, seq: 2, data_set: DataSetId::default() };
 
     for message in [
         MigrationMessage::Fetch { id, name: name.clone() },
-        MigrationMessage::StoreSnapshot { id, name: name.clone(), version },
-        MigrationMessage::Merge { id, name: name.clone(), epoch },
         MigrationMessage::Offer { id, name, epoch, serial: 1, cause: None },
     ] {
         let verdicts = PROVIDERS.map(|sender| is_authorised(sender, ME, &message, view));
@@ -179,18 +144,4 @@ fn roster() -> Roster {
         shared.merge(SharedKey::Member(provider), stamp, value);
     }
     Roster::new(&Certificate::for_founder(&key, ME, Wall(1)), &shared, NOW.wall)
-}
-
-fn live_providers(roster: &Roster, out: &mut Outbox) -> Membership {
-    let mut membership = Membership::new(NOW, ME, Incarnation(1));
-    membership.on_roster(NOW, roster, out);
-    let version = LivenessVersion { incarnation: Incarnation(1), refuted: 0 };
-    for provider in PROVIDERS {
-        membership.on_connected(NOW, provider, out);
-        for seq in 1..=2 {
-            let heartbeat = DetectorMessage::Heartbeat { version, seq, resuming: false };
-            membership.on_detect(NOW, provider, heartbeat, out);
-        }
-    }
-    membership
 }

@@ -1,7 +1,7 @@
 //! Chunked transfer of agent states with flow control, so that a state delays no other messages and
 //! the receiver needs bounded memory.
 //!
-//! Hand-offs, snapshot copies and merges all use it. The receiver accepts chunks only in order, and
+//! Hand-offs and conversions use it. The receiver accepts chunks only in order, and
 //! acknowledges the number of bytes that it has. Timeouts and retries are left to the caller.
 
 use std::sync::Arc;
@@ -21,7 +21,7 @@ const WINDOW: usize = 4 << 20;
 /// Outgoing transfer of a state.
 #[derive(Debug)]
 pub(super) struct OutgoingTransfer {
-    pub(super) to: NodeId,
+    to: NodeId,
     id: TransferId,
     state: AgentState,
     /// Offset of the next chunk.
@@ -79,11 +79,6 @@ impl OutgoingTransfer {
         // When starting over, even an empty state has to send its one chunk again.
         self.is_started = after > 0;
         self.on_ack(saturating_u32(after), out);
-    }
-
-    /// Returns the number of acknowledged bytes.
-    pub(super) fn confirmed(&self) -> usize {
-        self.confirmed
     }
 
     /// Returns `true` if the receiver may have the whole state.

@@ -278,7 +278,7 @@ impl Node {
             } else if let Some(probe) = status.probe_in(ProbeState::Down) {
                 return Some(OutageCause::Fault(probe.to_string()));
             } else if desired.spec.handoff.state {
-                // An agent that cannot export its state still answers.
+                // An agent that cannot save its state still answers.
                 return None;
             } else {
                 service_fault(status)?

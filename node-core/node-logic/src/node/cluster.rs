@@ -260,6 +260,7 @@ impl Node {
             can_confine: self.machine.can_confine,
             outside_servers: self.outside_servers.clone(),
             managed: self.profile.managed,
+            commits_state: true,
         }
     }
 

@@ -81,12 +81,18 @@ impl Node {
             return None;
         }
 
-        let current = match desired.spec.data {
+        let current = match desired.spec.stored_data() {
             Some(_) => Some(self.data.continuable_version(name, view)?),
             None => None,
         };
         let disk = Some(fault.disk.clone());
-        Some(StepDown { set: desired.intent.data_set, disk, current, is_accepted: false })
+        Some(StepDown {
+            set: desired.intent.data_set,
+            disk,
+            current,
+            is_accepted: false,
+            is_fence: false,
+        })
     }
 
     /// Lets the agents return that have left `node` because of its storage.

@@ -131,7 +131,7 @@ impl Node {
     fn add_copies(&self, node: NodeId, exposure: &mut Exposure) {
         let mut names = self.data_names();
         for agent in self.agents() {
-            if self.spec(&agent.id).is_some_and(|spec| spec.data.is_some()) {
+            if self.spec(&agent.id).is_some_and(|spec| spec.keeps_state()) {
                 names.push(agent.id.clone());
             }
             exposure

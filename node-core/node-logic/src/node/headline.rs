@@ -93,10 +93,9 @@ impl Node {
         Protection::of(&Lineage::of(name, self.local_view())) == Some(Protection::Copied)
     }
 
-    /// Returns the protection of an agent's data folder; `None` if there is nothing to protect.
+    /// Returns the protection of an agent's data; `None` if there is nothing to protect.
     fn protection(&self, agent: &AgentView) -> Option<Protection> {
-        let has_data_folder = self.spec(&agent.id)?.data.is_some();
-        if !has_data_folder {
+        if !self.spec(&agent.id)?.keeps_state() {
             return None;
         }
         Protection::of(&Lineage::of(&agent.id, self.local_view()))

@@ -120,14 +120,9 @@ pub enum Input {
     /// [`Effect::RestoreAgent`](crate::Effect::RestoreAgent).
     AgentWarm { name: Name, epoch: Epoch },
     /// A suspension requested by [`Effect::SuspendAgent`](crate::Effect::SuspendAgent) is complete:
-    /// no call is pending, and the state was exported or the export failed. The agent stays
+    /// no call is pending, and the last snapshot was taken or has failed. The agent stays
     /// suspended in both cases.
     AgentSuspended { name: Name, epoch: Epoch, result: Result<AgentState, String> },
-    /// A running agent exported its state, some [`Handoff::checkpoint_ms`] after the previous
-    /// request.
-    ///
-    /// [`Handoff::checkpoint_ms`]: covey_types::agent::Handoff::checkpoint_ms
-    AgentSnapshot { name: Name, epoch: Epoch, state: AgentState },
     /// The data of an agent on this node changed, or was checked.
     Data { name: Name, report: DataReport },
     /// An agent instance ended, on request or not; reported once per start.

@@ -15,10 +15,10 @@ use std::{
 
 use covey_cluster_logic::settings::Values;
 use covey_types::{
-    agent::{AgentState, ExitReason},
+    agent::ExitReason,
     certificate::{Certificate, Role},
     event::EventBudget,
-    ids::{ClusterId, Epoch, Incarnation, Name, NodeId, Ticket},
+    ids::{ClusterId, Incarnation, NodeId, Ticket},
     network::NetworkId,
     node_summary::{DiskState, LanAddress, MachineLoad, RequestView, SensorReadings},
     time::{Instant, Now, Wall},
@@ -257,9 +257,6 @@ impl Node {
             Input::AgentSuspended { name, epoch, result } => {
                 self.migration.on_suspended(now, &name, epoch, result, &mut self.out);
             }
-            Input::AgentSnapshot { name, epoch, state } => {
-                self.on_snapshot(&name, epoch, state);
-            }
             Input::Data { name, report } => self.data.on_report(now, &name, report, &mut self.out),
             Input::AgentExited { name, epoch, exit } => {
                 let reason = exit.reason.clone();
@@ -344,12 +341,6 @@ impl Node {
         self.finish(now);
     }
 
-    /// Stores the state that an agent has exported.
-    fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
-        let view = local_view!(self);
-        self.migration.on_snapshot(name, epoch, state, view, &mut self.out);
-    }
-
     fn on_connected(&mut self, now: Now, peer: NodeId) {
         if self.roster.role(peer).is_some() {
             self.membership.on_connected(now, peer, &mut self.out);
@@ -377,6 +368,7 @@ impl Node {
         self.pairing.on_timeout(now);
         self.record_omitted(now);
         self.registry.on_timeout(now, &mut self.out);
+        self.registry.review_paused(now, &self.gossip, &mut self.out);
         self.process_events(now);
 
         let view = local_view!(self);
@@ -522,7 +514,6 @@ impl Node {
     /// Releases everything that waited for the records of this append to be durable.
     fn on_appended(&mut self, now: Now, ticket: Ticket) {
         self.events.on_appended(now, ticket);
-        self.migration.on_appended(ticket, &mut self.out);
         for (key, stamp, value) in self.crdt.on_appended(ticket) {
             self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
         }

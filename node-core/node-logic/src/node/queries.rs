@@ -235,7 +235,7 @@ impl Node {
     /// Returns the last names of the nodes that left or were removed.
     fn former_members(&self) -> Vec<(NodeId, String)> {
         let mut former_members = Vec::new();
-        for entry in self.gossip.shared().iter() {
+        for entry in self.gossip.shared().without_crdts() {
             if let (SharedKey::NodeName(node), SharedValue::NodeName(name)) = entry
                 && self.roster.role(*node).is_none()
             {
@@ -310,6 +310,7 @@ impl Node {
             certified: certificate.and_then(Certificate::issued),
             portable: summary.portable,
             managed: summary.managed,
+            unattended: crate::data_folders::unattended::is_set_for_node(&self.gossip, id),
             away: summary.away_since.is_some(),
             temperature_c: sensors.temperature_c,
             disk_mib: sensors.disk_mib,
@@ -510,12 +511,13 @@ impl Node {
                 Some(spec.name.clone())
             },
             waiting: waiting_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
-            data: if spec.data.is_some() {
+            data: if spec.keeps_state() {
                 self.data_view(name, host)
             } else {
                 None
             },
             replication: self.sync_replication_view(spec, name),
+            unattended: crate::data_folders::unattended::is_set_for_agent(&self.gossip, name),
             unprotected: self.unprotected_places(spec, name),
             backup: self.agent_backup_view(spec, name),
             group: spec.group.clone(),
@@ -704,12 +706,6 @@ impl Node {
     #[must_use]
     pub fn rebalance(&self) -> Option<PlanView> {
         plan_view(&self.supervision, self.local_view())
-    }
-
-    /// Returns the version of the snapshot that this node keeps of an agent's state.
-    #[must_use]
-    pub fn snapshot_version(&self, name: &Name) -> Option<crate::records::SnapshotVersion> {
-        self.migration.snapshot_version(name)
     }
 
     /// Returns the node that hands an agent over to the local instance with this epoch.

@@ -108,7 +108,7 @@ impl Node {
     #[must_use]
     pub fn expects_takeover(&self, name: &Name) -> bool {
         let desired = desired_state(&self.gossip, name).filter(|desired| desired.intent.run);
-        let wait = desired.and_then(|desired| Some(desired.spec.data.as_ref()?.takeover_wait()));
+        let wait = desired.and_then(|desired| Some(desired.spec.stored_data()?.takeover_wait()));
         let (Some(wait), Some(status)) = (wait, self.data_status(name)) else {
             return false;
         };
@@ -163,7 +163,7 @@ impl Node {
 
     /// Returns the problems of operations on data that have failed, or lost their executor.
     pub(super) fn replacement_problems(&self) -> impl Iterator<Item = ProblemView> {
-        self.gossip.shared().iter().filter_map(|(key, _)| {
+        self.gossip.shared().without_crdts().filter_map(|(key, _)| {
             let SharedKey::Replacement(name) = key else { return None };
             self.replacement_problem(name)
         })

@@ -53,7 +53,7 @@ pub struct StoredState {
     pub profile: Option<Profile>,
     /// Writes of shared values, one for each key and writer.
     pub shared: Vec<SharedWrite>,
-    /// Snapshots of agent states.
+    /// Checkpoints of agents that have yet to be converted.
     pub snapshots: Vec<(Name, Snapshot)>,
     /// For each agent, the list of its data snapshots on this node.
     pub catalogs: Vec<(Name, Arc<Catalog>)>,

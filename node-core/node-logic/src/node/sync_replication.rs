@@ -75,7 +75,7 @@ fn describe(
     match status {
         ReplicationStatus::Unknown => (
             SyncReplicationState::Inactive,
-            "Not active. It begins when the agent runs and has written a file.".to_owned(),
+            "Not active. It begins when the agent runs and has saved something.".to_owned(),
         ),
         ReplicationStatus::InSync { standby } => {
             (SyncReplicationState::InSync, format!("In sync with {}.", computer(standby)))

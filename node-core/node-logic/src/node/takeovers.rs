@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use covey_types::{
     address::AddressUse,
+    agent::{AgentSpec, PartitionClass, Stdio},
     ids::{Name, NodeId},
 };
 
@@ -105,13 +106,42 @@ impl Node {
         };
         text.push_str(&end);
 
+        // Agents on the other computers lose their locks and variables too.
+        let caveat = self.lock_caveat(node, self.specs().map(AsRef::as_ref));
+        if let Some(caveat) = &caveat {
+            text = format!("{text} {caveat}");
+        }
+
         VerdictView {
             node,
             text,
             is_complete: continuing == targets.len() && partial == 0,
+            caveat,
             also_stops: self.other_outages(node),
             drill_warning: self.plan_drill(node, targets).ok().map(|plan| plan.warning),
         }
+    }
+
+    /// Returns a sentence if the loss of `node` would take locks and variables from one of `specs`.
+    fn lock_caveat<'a>(
+        &self,
+        node: NodeId,
+        mut specs: impl Iterator<Item = &'a AgentSpec>,
+    ) -> Option<String> {
+        // Only programs that speak the agent protocol have locks and variables of their own.
+        let is_affected = self.is_needed_for_majority(node)
+            && specs.any(|spec| spec.runtime.stdio() == Stdio::JsonRpc);
+        if !is_affected {
+            return None;
+        }
+
+        Some(format!("Locks and variables don't work until {} is back.", self.computer_name(node)))
+    }
+
+    /// Returns `true` if the Raft group has no majority without `node`.
+    fn is_needed_for_majority(&self, node: NodeId) -> bool {
+        let voters = self.supervision.voters();
+        self.voting_members.contains(&node) && voters.have <= voters.need
     }
 
     /// Lists what stops with `node` besides agents, as sentences.
@@ -126,8 +156,7 @@ impl Node {
             sentences.push(format!("Covey doesn't run these, so they stay behind: {servers}."));
         }
 
-        let voters = self.supervision.voters();
-        if self.voting_members.contains(&node) && voters.have <= voters.need {
+        if self.is_needed_for_majority(node) {
             sentences.push(format!("Votes, auctions and locks pause until {name} is back."));
         }
 
@@ -189,7 +218,12 @@ impl Node {
             None if target.is_random => "continues on another computer".to_owned(),
             None => format!("is down: {}", target.waiting.join("; ")),
         };
-        Some(format!("If {} fails, {name} {outcome}.", self.computer_name(host)))
+        let sentence = format!("If {} fails, {name} {outcome}.", self.computer_name(host));
+
+        match self.lock_caveat(host, self.spec(name).into_iter().map(AsRef::as_ref)) {
+            Some(caveat) if target.continues() => Some(format!("{sentence} {caveat}")),
+            _ => Some(sentence),
+        }
     }
 
     /// Completes the choice of placement, which is of no use without the data and the images.
@@ -202,6 +236,14 @@ impl Node {
         let FailoverTarget { name, to, hold_reasons } = target;
         let is_random = matches!(hold_reasons.as_slice(), [HoldReason::AnyOf(_)]);
 
+        let is_exclusive = self
+            .spec(&name)
+            .is_some_and(|spec| spec.class == PartitionClass::Exclusive);
+        if (to.is_some() || is_random) && is_exclusive && self.is_needed_for_majority(lost) {
+            let reason =
+                "it is exclusive, and too few voting computers are left to grant its lease";
+            return FailoverTargetView::stranded(name, reason.to_owned());
+        }
         if (to.is_some() || is_random) && !self.has_copy(&name, lost) {
             let reason = "no other computer that is on has its data yet";
             return FailoverTargetView::stranded(name, reason.to_owned());
@@ -273,7 +315,7 @@ impl Node {
 
     /// Returns the maximum age of the changes that a takeover from `host` loses, in seconds.
     fn max_loss_s(&self, name: &Name, host: NodeId) -> Option<u64> {
-        let folder = self.spec(name)?.data.as_ref()?;
+        let folder = self.spec(name)?.stored_data()?;
         if folder.synchronous {
             return Some(0);
         }
@@ -285,7 +327,7 @@ impl Node {
     /// Returns `true` if an online member other than `host` has a recent enough snapshot of an
     /// agent, or if the agent has no data.
     pub(super) fn has_copy(&self, name: &Name, host: NodeId) -> bool {
-        if self.spec(name).is_none_or(|spec| spec.data.is_none()) {
+        if self.spec(name).is_none_or(|spec| !spec.keeps_state()) {
             return true;
         }
 

@@ -83,7 +83,7 @@ pub enum Effect {
         /// Latest sequence number held by remote members.
         last: u64,
     },
-    /// Starts an agent; ends in `AgentStarted` or `AgentExited`. An agent with state hand-off
+    /// Starts an agent; ends in `AgentStarted` or `AgentExited`. An agent with a state or data
     /// accepts no calls before [`Self::RestoreAgent`]; `AgentWarm` reports that it is ready for the
     /// state.
     StartAgent {
@@ -110,20 +110,11 @@ pub enum Effect {
     /// Passes the state to a started agent that waits for it, or lets the agent begin without a
     /// state; ends in `AgentStarted` or `AgentExited`. May precede `AgentWarm`.
     RestoreAgent { name: Name, epoch: Epoch, state: Option<AgentState> },
-    /// Suspends an agent: holds new calls back, completes pending calls and exports the state; ends
+    /// Suspends an agent: holds new calls back, completes pending calls and closes its data; ends
     /// in `AgentSuspended` or `AgentExited`.
     SuspendAgent { name: Name, epoch: Epoch },
     /// Resumes a suspended agent with the calls held back, or cancels a suspension in progress.
     ResumeAgent { name: Name, epoch: Epoch },
-    /// Passes the state of an instance that lost its name to the winning instance, which merges
-    /// both states if supported and otherwise continues unchanged.
-    MergeAgent {
-        name: Name,
-        /// Epoch of the winning instance.
-        epoch: Epoch,
-        /// State of the losing instance.
-        state: AgentState,
-    },
     /// Performs an operation on the data of an agent; ends in [`Input::Data`](crate::Input::Data).
     Data { name: Name, operation: DataOperation },
     /// Stops supervising a stack, but leaves its containers running on their data folder, so that
@@ -178,7 +169,7 @@ pub enum Effect {
 pub enum StoreRecord {
     /// Write of a shared value; replaces the previous write of the same key and writer.
     Shared(SharedWrite),
-    /// Snapshot of an agent's state; replaces the previous snapshot, or deletes it with `None`.
+    /// Checkpoint of an agent, as format 13 stored it; `None` deletes it after its conversion.
     Snapshot(Name, Option<Snapshot>),
     /// Deletion of all shared values and snapshots: this node joins a different cluster.
     ClearShared,

@@ -77,6 +77,9 @@ pub enum RemedyAction {
     /// Stops or permits the placement of agents on a node.
     #[serde(rename = "node.cordon")]
     CordonNode { node: NodeId, on: bool },
+    /// Like [`Self::AcceptLoss`], for all agents of an incident.
+    #[serde(rename = "data.continue")]
+    ContinueAnyway { names: Vec<Name> },
 }
 
 impl Remedy {
@@ -342,6 +345,29 @@ impl Remedy {
         let action = RemedyAction::AcceptLoss { name: agent.clone() };
         let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
         Self { warning, snapshot_taken: offer.map(|(taken, _)| taken), ..remedy }
+    }
+
+    /// Ends the wait of all these agents; `warning` says what each of them may lose.
+    #[must_use]
+    pub fn continue_anyway(names: Vec<Name>, warning: String) -> Self {
+        let words = Vec::from_iter(names.iter().map(Name::as_str));
+        let line = format!("data accept-loss {}", words.join(" "));
+        let remedy = Self::button("Continue anyway", &line, RemedyAction::ContinueAnyway { names });
+        Self { warning: Some(warning), ..remedy }
+    }
+
+    /// Like [`Self::accept_loss`], for an agent with a state of which no snapshot is reachable.
+    /// Other members may still have a checkpoint of it.
+    #[must_use]
+    pub fn accept_loss_of_state(agent: &Name, absent: &str) -> Self {
+        let warning = Some(format!(
+            "{agent} starts with the newest state that the other computers have, or without one. \
+             If {absent} returns with a newer state, that is kept as a conflict."
+        ));
+
+        let action = RemedyAction::AcceptLoss { name: agent.clone() };
+        let label = format!("Start without {absent}");
+        Self { warning, ..Self::button(label, &format!("data accept-loss {agent}"), action) }
     }
 
     /// Sends a stack the files that a user edited in its original folders while the stack was

@@ -59,7 +59,7 @@ impl SnapshotStanding {
 #[derive(Clone, Debug)]
 pub struct KnownData {
     pub name: Name,
-    /// `true` if an agent or replica of this name exists, and has a data folder.
+    /// `true` if an agent or replica of this name exists, and has a state or a data folder.
     pub has_agent: bool,
     pub status: DataStatus,
 }
@@ -69,7 +69,7 @@ impl KnownData {
     #[must_use]
     pub fn from_node(node: &Node, name: Name) -> Self {
         let has_agent = node.spec(&name).is_some_and(|spec| {
-            spec.data.is_some() && spec.instances().any(|instance| instance == name)
+            spec.keeps_state() && spec.instances().any(|instance| instance == name)
         });
         Self { status: node.data_status(&name).unwrap_or_default(), has_agent, name }
     }

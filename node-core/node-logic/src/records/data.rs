@@ -113,6 +113,10 @@ pub struct StepDown {
     pub current: Option<Version>,
     /// `true` if a person has decided, and so has accepted the loss of any changes.
     pub is_accepted: bool,
+    /// `true` if the value only keeps an old version off the agent's state, and says nothing about
+    /// the storage; see `migration::conversion`.
+    #[serde(default)]
+    pub is_fence: bool,
 }
 
 impl DataRecord {

@@ -45,7 +45,7 @@ pub enum NodeRecordKey {
     Agent(Name),
     /// Claim on a name.
     Claim(Name),
-    /// Version of the node's snapshot of an agent's state.
+    /// Version of the node's checkpoint of an agent, which has yet to be converted.
     Snapshot(Name),
     /// Migration status of the node.
     Migration,
@@ -111,7 +111,7 @@ pub enum NodeRecord {
     Agent(Arc<AgentStatus>),
     /// Claim on a name, or membership in a group.
     Claim(Arc<NameClaimRecord>),
-    /// Version of the node's snapshot of an agent's state.
+    /// Version of the node's checkpoint of an agent, which has yet to be converted.
     Snapshot(SnapshotVersion),
     /// Migration status of the node.
     Migration(Arc<MigrationStatus>),
@@ -319,6 +319,14 @@ pub enum SharedKey {
     Drill(NodeId),
     /// Agent or replica that stays off a node until a person has confirmed the node's disks.
     StepDown(NodeId, Name),
+    /// Data set whose agent continues without asking, even if the last changes may be missing.
+    UnattendedData(DataSetId),
+    /// Computer whose agents do so.
+    UnattendedNode(NodeId),
+    /// Mark of a node that has no checkpoints of agents in its database, and takes none.
+    Converted(NodeId),
+    /// Conversion of the checkpoints of an agent or a replica into its data set.
+    Conversion(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -482,6 +490,12 @@ pub enum SharedValue {
     Drill(Arc<super::DrillRecord>),
     /// Agent or replica that stays off a node.
     StepDown(Arc<super::StepDown>),
+    /// Mark of a data set or a computer whose agents continue without asking.
+    Unattended,
+    /// Mark of a node without checkpoints.
+    Converted,
+    /// Conversion of the checkpoints of an agent or a replica.
+    Conversion(Arc<super::Conversion>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -1,4 +1,4 @@
-//! Published state of migrations and snapshots, rebalance plans, and the freeze of placement.
+//! Published state of migrations and conversions, rebalance plans, and the freeze of placement.
 //!
 //! Each node moves its own agents, and publishes its progress as a `MigrationStatus`. A rebalance
 //! plan and a freeze apply to the whole cluster, so they are shared values.
@@ -14,7 +14,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Version of a snapshot; the greater is the newer.
+/// Version of a checkpoint; the greater is the newer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SnapshotVersion {
     /// Epoch of the instance that exported the state.
@@ -25,12 +25,35 @@ pub struct SnapshotVersion {
     pub data_set: DataSetId,
 }
 
-/// Snapshot of an agent's state.
+/// Checkpoint: the state of an agent in a database of format 13.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
-    /// Version of the snapshot.
     pub version: SnapshotVersion,
     pub state: AgentState,
+}
+
+/// Conversion of the checkpoints of an agent into its data set; see `migration::conversion`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Conversion {
+    /// Data set of the agent, which tells it from a later agent of the same name.
+    pub set: DataSetId,
+    /// Member that has claimed the work.
+    pub importer: Option<NodeId>,
+    pub stage: ConversionStage,
+    /// Offline members whose checkpoints the agent does not wait for.
+    pub skipped: BTreeSet<NodeId>,
+}
+
+/// Progress of the importer of a [`Conversion`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ConversionStage {
+    /// The newest checkpoint is not known yet.
+    #[default]
+    Claimed,
+    /// No member has a checkpoint, so the agent starts without a state.
+    Empty,
+    /// The data set begins with this checkpoint, or with a later one of the same instance.
+    Imported(SnapshotVersion),
 }
 
 /// Migration status of a node.

@@ -141,11 +141,13 @@ impl Supervision {
 
         // The data set is a random id for the agent's data, where zero means none. We choose it
         // even if the agent has no data folder yet. If we waited, a node that has not heard of the
-        // new folder could overwrite the intent with a different id.
+        // new folder could overwrite the intent with a different id. A state that was saved under
+        // zero stays there.
         let may_have_data =
             matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
-        let may_have_state = is_new && spec.handoff.state;
-        if (may_have_data || may_have_state) && intent.data_set == DataSetId::default() {
+        let had_state = previous.as_ref().is_some_and(|previous| previous.spec.handoff.state);
+        let needs_set = is_new || (may_have_data && !had_state);
+        if needs_set && intent.data_set == DataSetId::default() {
             intent.data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
 
@@ -161,6 +163,8 @@ impl Supervision {
         if run {
             out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         }
+        // After an undone removal, the data is no longer unused on purpose.
+        delete_existing(data_set.map(SharedKey::RemovedData).into_iter(), gossip, out);
         versions::write_first(spec, gossip, out);
         write_intent(name, intent, out);
         Ok(())
@@ -365,7 +369,11 @@ impl Supervision {
 
         // The data outlives the agent. This mark says that it is unused on purpose, so that it is
         // not reported as a problem.
-        if target.spec.data.is_some() {
+        let has_snapshots = |name: Name| {
+            let lineage = super::Lineage::of(&name, view);
+            lineage.earlier().any(|tip| tip.version.set == target.intent.data_set)
+        };
+        if target.spec.keeps_state() || target.spec.instances().any(has_snapshots) {
             out.write_shared(
                 SharedKey::RemovedData(target.intent.data_set),
                 SharedValue::RemovedData,
@@ -373,6 +381,7 @@ impl Supervision {
         }
 
         delete_existing(target.spec.instances().map(SharedKey::Replacement), view.gossip, out);
+        delete_existing(target.spec.instances().map(SharedKey::Conversion), view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::UpdatePass), view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::UnusedTrials), view.gossip, out);
         let update_keys = [

@@ -188,8 +188,7 @@ impl DecisionInputs<'_> {
 
         // A user is replacing the agent's files. We stop even an instance that has already failed,
         // so that the agent starts afresh as soon as the new files are in place.
-        if desired.spec.data.is_some() && Lineage::of(&desired.name, self.view).is_being_replaced()
-        {
+        if desired.spec.keeps_state() && Lineage::of(&desired.name, self.view).is_being_replaced() {
             return Decision::Stop(StopReason::DataReplaced);
         }
 

@@ -175,8 +175,8 @@ impl DecisionInputs<'_> {
         // specification explicitly allows a takeover.
         let awaits_data = desired.intent.pin == Some(lost)
             && desired.travels(self.view)
-            && desired.spec.class != PartitionClass::AnyPartition
-            && desired.spec.data.as_ref().is_some_and(|folder| !folder.unattended);
+            && (desired.spec.class != PartitionClass::AnyPartition || desired.spec.handoff.state)
+            && desired.spec.stored_data().is_some_and(|folder| !folder.unattended);
         if awaits_data {
             return Err(HoldReason::DataAway(lost));
         }

@@ -1,7 +1,7 @@
 //! Lineage of an agent's data across the members: the snapshot with which the agent continues, and
 //! the preconditions of a start.
 //!
-//! The lineage is the ancestry of all snapshots of an agent's data folder. Every member derives it
+//! The lineage is the ancestry of all snapshots of an agent's state or folder. Every member derives it
 //! from the published records, to decide where the agent may start without losing data. This
 //! enforces the invariants that are listed in `data_folders`.
 //!
@@ -15,6 +15,7 @@
 //! - A member is *present* while it is online, and *absent* otherwise. One whose disk has failed may
 //!   count as absent too; see `step_down`.
 
+pub(crate) mod conversion;
 mod loss;
 mod originals;
 mod sides;
@@ -42,7 +43,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Lineage<'a> {
     view: LocalView<'a>,
-    /// Data set of the agent; `None` if no agent of this name has a data folder.
+    /// Data set of the agent; `None` if no agent of this name has a state or a data folder.
     set: Option<DataSetId>,
     /// Records of the members, including the last known records of absent members.
     records: Vec<(NodeId, &'a DataRecord)>,
@@ -59,6 +60,8 @@ pub struct Lineage<'a> {
     replacing: Option<NodeId>,
     /// Member that imported the agent's initial data, for as long as its record has not arrived.
     importer: Option<NodeId>,
+    /// Wait for a state that is still in the database of a member.
+    conversion_gate: Option<DataGate>,
     /// See [`AgentSpec::home_of_data`].
     original_node: Option<NodeId>,
     is_synchronous: bool,
@@ -81,8 +84,7 @@ impl<'a> Lineage<'a> {
     /// Collects the records about an agent's data.
     #[must_use]
     pub fn of(name: &Name, view: LocalView<'a>) -> Self {
-        let desired =
-            desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
+        let desired = desired_state(view.gossip, name).filter(|desired| desired.spec.keeps_state());
         let set = desired.as_ref().map(|desired| desired.intent.data_set);
 
         let mut records = Vec::new();
@@ -93,10 +95,9 @@ impl<'a> Lineage<'a> {
         }
 
         let primary = latest_primary(&records, set);
-        let importer = match &desired {
-            Some(desired) if primary.is_none() => importer_of(desired, view),
-            _ => None,
-        };
+        let unused = desired.as_ref().filter(|_| primary.is_none());
+        let importer = unused.and_then(|desired| importer_of(desired, view));
+        let conversion_gate = unused.and_then(|desired| conversion::gate(desired, view));
 
         let primary_node = primary.map(|primary| primary.node);
         let out_of_order = records
@@ -120,6 +121,7 @@ impl<'a> Lineage<'a> {
             replacing: None,
             original_node: desired.as_ref().and_then(|desired| desired.spec.home_of_data()),
             importer,
+            conversion_gate,
             is_synchronous: desired.as_ref().is_some_and(|desired| desired.spec.is_synchronous()),
         };
 
@@ -212,9 +214,10 @@ impl<'a> Lineage<'a> {
         spec: &AgentSpec,
         candidate: &PlacementCandidate<'_>,
     ) -> Option<Exclusion> {
-        // A start that failed leaves an empty folder, which must not bind the agent.
+        // A start that failed leaves an empty folder, which must not bind the agent. A state is
+        // JSON, which is the same on every system.
         let head = self.head?;
-        if head.files.count == 0 {
+        if head.files.count == 0 || spec.handoff.state {
             return None;
         }
 
@@ -393,6 +396,11 @@ impl<'a> Lineage<'a> {
         }
     }
 
+    /// Returns the gate while the agent's state has yet to be converted; see `migration::conversion`.
+    pub(crate) fn conversion_gate(&self) -> Option<DataGate> {
+        self.conversion_gate
+    }
+
     /// Returns `true` while no instance may run, because a node is ready to replace the files.
     pub(crate) fn is_being_replaced(&self) -> bool {
         self.replacing.is_some()
@@ -407,7 +415,7 @@ impl<'a> Lineage<'a> {
             }
         }
 
-        if let Some(gate) = self.synchronous_gate() {
+        if let Some(gate) = self.conversion_gate.or_else(|| self.synchronous_gate()) {
             return gate;
         }
 

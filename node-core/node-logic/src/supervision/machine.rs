@@ -359,7 +359,8 @@ impl Supervision {
             InternalEvent::SharedChanged(
                 SharedKey::Assignment(name)
                 | SharedKey::Replacement(name)
-                | SharedKey::StepDown(_, name),
+                | SharedKey::StepDown(_, name)
+                | SharedKey::Conversion(name),
             ) => {
                 self.dirty.insert(name.clone());
             }

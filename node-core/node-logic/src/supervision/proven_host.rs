@@ -176,7 +176,7 @@ pub(super) fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
         return None;
     }
 
-    // The fault of an agent with a state is a failing export, so a stop would lose that state.
+    // The fault of an agent with a state is that it cannot save it, which no other node would mend.
     if hosted.spec.handoff.state {
         return None;
     }

@@ -31,8 +31,6 @@ pub struct ReportingNodes {
     /// Stacks of containers whose node has just restarted, and has not yet reported whether they
     /// still run.
     returning: BTreeMap<Name, ReturningHost>,
-    /// Agents whose state was on a node that has just restarted, and may not have reported it again.
-    returning_states: BTreeMap<Name, ReturningHost>,
 }
 
 #[derive(Debug)]
@@ -85,15 +83,8 @@ impl ReportingNodes {
     /// Stops waiting for moved agents and restarted nodes that have reported, or should have.
     pub fn sweep(&mut self, view: LocalView<'_>) {
         self.moved.retain(|_, forwarding| forwarding.is_under_way(view));
-        for hosts in [&mut self.returning, &mut self.returning_states] {
-            hosts
-                .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
-        }
-
-        // A node that has deleted a state since its restart never reports that state again.
-        self.returning_states.retain(|_, host| {
-            has_no_records_yet(host.node, view) || !view.gossip.is_equal(host.node)
-        });
+        self.returning
+            .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
     }
 
     /// Handles the disappearance of an agent from the records of `node`.
@@ -111,22 +102,6 @@ impl ReportingNodes {
             self.returning
                 .insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
         }
-    }
-
-    /// Handles a change of the record by which `node` reports a snapshot of an agent's state. A
-    /// restart withdraws that record for a moment, although the snapshot is still on its disk.
-    pub(super) fn record_snapshot(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
-        if has_no_records_yet(node, view) {
-            self.returning_states
-                .insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
-        } else if self.returning_state(name) == Some(node) {
-            self.returning_states.remove(name);
-        }
-    }
-
-    /// Returns the restarted node that had the state of `name`, and has yet to report it again.
-    pub(super) fn returning_state(&self, name: &Name) -> Option<NodeId> {
-        self.returning_states.get(name).map(|host| host.node)
     }
 
     /// Forgets the stacks that `record_withdrawal` remembered for a restarted `node`. Called once

@@ -51,7 +51,7 @@ impl DecisionInputs<'_> {
         }
 
         // Each attempt moves the data folder, so an agent with data gets only one attempt.
-        if desired.spec.data.is_some() && self.has_failed_start(desired) {
+        if desired.spec.keeps_state() && self.has_failed_start(desired) {
             return choice;
         }
 

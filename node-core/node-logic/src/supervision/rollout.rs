@@ -326,5 +326,7 @@ impl DecisionInputs<'_> {
 /// that the previous version did not pass either. Writes are not confirmed during a trial, so it
 /// passes instead. The person can still roll the update back.
 fn holds_writes_in_vain(wait: &AgentWait, spec: &AgentSpec) -> bool {
-    spec.is_synchronous() && wait.plan == WaitPlan::AskAboutProbe && wait.until.is_none()
+    // The trial of an agent with a state holds nothing back, because it is never undone.
+    let holds_writes = spec.is_synchronous() && !spec.handoff.state;
+    holds_writes && wait.plan == WaitPlan::AskAboutProbe && wait.until.is_none()
 }

@@ -128,11 +128,10 @@ impl DecisionInputs<'_> {
         // Before a takeover, the previous host must have had time to stop or to report its data.
         if self.host_of(&desired.name).is_none() {
             holds.extend(self.wait_for_containers(desired));
-            holds.extend(self.wait_for_state(desired));
             holds.extend(self.awaited_provider(desired).map(HoldReason::Provider));
             holds.extend(self.wait_for_other_copy(&desired.name));
             holds.extend(self.partner_on_other_side(&desired.name).map(HoldReason::OtherSide));
-            if desired.spec.data.is_some() {
+            if desired.spec.keeps_state() {
                 holds.extend(self.missing_data(desired));
             } else if desired.spec.class == PartitionClass::Witnessed {
                 holds.extend(self.wait_after_unseen_loss(desired));
@@ -261,7 +260,7 @@ impl DecisionInputs<'_> {
         }
 
         // Another node may have taken over the agent's data while we were cut off.
-        let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
+        let uses_folder = hosted.spec.keeps_state() && hosted.status.phase == AgentPhase::Running;
         if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
             return Some(StopReason::DataSuperseded);
         }

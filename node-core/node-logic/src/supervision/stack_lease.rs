@@ -103,7 +103,7 @@ pub(crate) fn primary_loss(
 ) -> Option<Loss> {
     // A member that has stepped down says itself that the agent has stopped, so no wait is due.
     if view.membership.is_present(node) && step_down(view.gossip, node, &desired.name).is_some() {
-        return Some(Loss::Seen { silent_for: desired.spec.data.as_ref()?.takeover_wait() });
+        return Some(Loss::Seen { silent_for: desired.spec.stored_data()?.takeover_wait() });
     }
 
     let loss = view.membership.loss(view.now, node)?;

@@ -38,7 +38,8 @@ pub(crate) fn step_down<'a>(
     else {
         return None;
     };
-    (desired_state(gossip, name)?.intent.data_set == step_down.set).then_some(step_down)
+    let is_current = desired_state(gossip, name)?.intent.data_set == step_down.set;
+    (is_current && !step_down.is_fence).then_some(step_down)
 }
 
 /// Iterates over the agents that stay off a node, each with that node and the decision.

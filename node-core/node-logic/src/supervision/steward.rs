@@ -383,7 +383,7 @@ impl DecisionInputs<'_> {
         as_steward: bool,
     ) -> (TargetChoice, PlacementRule) {
         // The lineage (the history of the agent's data) matters only while no node hosts the agent.
-        let is_unplaced = desired.spec.data.is_some() && self.host_of(&desired.name).is_none();
+        let is_unplaced = desired.spec.keeps_state() && self.host_of(&desired.name).is_none();
         let lineage = if is_unplaced {
             Some(Lineage::of(&desired.name, self.view))
         } else {

@@ -9,17 +9,11 @@
 
 use std::time::Duration;
 
-use covey_types::{
-    agent::{AgentPhase, PartitionClass},
-    ids::{Name, NodeId},
-    time::Wall,
-};
+use covey_types::{agent::AgentPhase, ids::NodeId, time::Wall};
 
-use super::reporting_nodes::has_no_records_yet;
 use crate::{
-    gossip::GossipState,
     membership::{Loss, Membership},
-    records::{NodeRecord, NodeRecordKey, PeerState, SnapshotVersion},
+    records::{NodeRecord, NodeRecordKey, PeerState},
     supervision::{DecisionInputs, DesiredState, HoldReason, desired::intent_stamp, summary_of},
 };
 
@@ -27,20 +21,6 @@ use crate::{
 /// stationary computers need time to boot, but a laptop has kept running on its battery. If it does
 /// not answer promptly, it is asleep or away.
 const PORTABLE_RETURN_TIME: Duration = Duration::from_secs(10);
-
-/// Returns the version of the snapshot of an agent's state that `node` has on its disk.
-pub(crate) fn published_snapshot(
-    gossip: &GossipState,
-    node: NodeId,
-    name: &Name,
-) -> Option<SnapshotVersion> {
-    let value = gossip.record_of(node, &NodeRecordKey::Snapshot(name.clone()))?;
-    if let NodeRecord::Snapshot(version) = value {
-        Some(*version)
-    } else {
-        None
-    }
-}
 
 impl DecisionInputs<'_> {
     /// Returns what we know about how a member went offline; `None` while it is online.
@@ -96,55 +76,6 @@ impl DecisionInputs<'_> {
         }
 
         Some(wait)
-    }
-
-    /// Returns the reason to wait if only offline members may have the state of an agent. An
-    /// instance that started empty would replace that state with its own.
-    pub(super) fn wait_for_state(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
-        if !desired.spec.handoff.state || desired.spec.class == PartitionClass::AnyPartition {
-            return None;
-        }
-
-        let membership = self.view.membership;
-        let mut offline_copies = Vec::new();
-        let mut unknown_members = Vec::new();
-        for (node, _) in self.view.roster.iter() {
-            let is_online = node == self.me || membership.is_present(node);
-            let copy = published_snapshot(self.view.gossip, node, &desired.name)
-                .filter(|version| version.data_set == desired.intent.data_set);
-
-            match copy {
-                Some(_) if is_online => return None,
-                Some(version) => offline_copies.push((version, node)),
-                None if self.lacks_records_of(node) => unknown_members.push(node),
-                None => {}
-            }
-        }
-        let newest_offline = offline_copies.into_iter().max().map(|(_, node)| node);
-        if let Some(node) = newest_offline.or(self.reporters.returning_state(&desired.name)) {
-            return Some(HoldReason::DataAway(node));
-        }
-
-        // After a restart of all nodes, the records of those that are still off are unknown, and
-        // any two of them may have both copies. A user can overrule this guess by a restart.
-        let [first, _, ..] = *unknown_members.as_slice() else {
-            return None;
-        };
-        if self.is_recent_request(desired) {
-            return None;
-        }
-        Some(HoldReason::DataAway(first))
-    }
-
-    /// Returns `true` if a member may have snapshots whose records have not reached this node.
-    fn lacks_records_of(&self, node: NodeId) -> bool {
-        let gossip = self.view.gossip;
-        if summary_of(gossip, node).is_none() {
-            return true;
-        }
-
-        // The summary of a returning member arrives before its other records.
-        node != self.me && !gossip.is_equal(node) && has_no_records_yet(node, self.view)
     }
 
     /// Returns the reason to wait for the return of an offline member; `None` once its time has

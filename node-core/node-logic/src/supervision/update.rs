@@ -181,6 +181,23 @@ impl<'a> Update<'a> {
         };
     }
 
+    /// Changes a start that [`Self::prepare_data`] has planned into one for a state, which a failed
+    /// trial leaves as it is. Only the first start labels it, because the new version may have
+    /// changed it before any later one.
+    pub(crate) fn keep_state(&self, lineage: &Lineage<'_>, start: &mut DataStart) {
+        start.trial = None;
+
+        let is_labelled = lineage
+            .present()
+            .flat_map(|(_, record)| &record.ways_back)
+            .filter(|snapshot| snapshot.version.set == start.set)
+            .filter_map(|snapshot| snapshot.before_update)
+            .any(|label| label.last == self.record.fallback && label.at >= self.id.wall);
+        if is_labelled {
+            start.before_update = None;
+        }
+    }
+
     /// Labels the data as written by the fallback, although the trial is already over.
     ///
     /// This is needed if a node was asleep or cut off during the update, kept running the old

@@ -186,6 +186,8 @@ impl Agents for HostedAgents {
             }
             LocalCallError::Busy => RpcFault::Busy,
             LocalCallError::Crashed => RpcFault::Crashed,
+            LocalCallError::KeyReused => RpcFault::KeyReused,
+            LocalCallError::Unfinished => RpcFault::Unfinished,
             LocalCallError::TimedOut => RpcFault::TimedOut,
             LocalCallError::TooBig { .. } => RpcFault::TooBig,
             LocalCallError::NotJson => RpcFault::NotJson,
@@ -224,7 +226,6 @@ pub(super) fn to_input(event: HostEvent) -> Input {
         HostEvent::Suspended { name, epoch, result } => {
             Input::AgentSuspended { name, epoch, result }
         }
-        HostEvent::Snapshot { name, epoch, state } => Input::AgentSnapshot { name, epoch, state },
         HostEvent::Data { name, report } => Input::Data { name, report },
         HostEvent::Exited { name, epoch, exit } => Input::AgentExited { name, epoch, exit },
     }

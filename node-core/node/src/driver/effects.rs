@@ -97,15 +97,9 @@ impl Driver {
             Effect::SuspendAgent { name, epoch } => {
                 self.parts.host.suspend_agent(&name, epoch);
             }
-            Effect::MergeAgent { name, epoch, state } => {
-                tracing::debug!(
-                    agent = %name,
-                    epoch = epoch.0,
-                    "offering the state of a superseded instance for merging"
-                );
-                self.parts.host.merge_agent(&name, epoch, state);
+            Effect::ResumeAgent { name, epoch } => {
+                let _ = (name, epoch);
             }
-            Effect::ResumeAgent { name, epoch } => self.parts.host.resume_agent(&name, epoch),
             // Policies must apply in order, which tasks would not ensure.
             Effect::Data { name, operation: DataOperation::SetCommitPolicy(policy) } => {
                 self.parts.host.set_commit_policy(&name, policy);
@@ -149,9 +143,16 @@ impl Driver {
         }
     }
 
-    fn set_detours(&self, detours: Detours) {
+    fn set_detours(&mut self, detours: Detours) {
         self.parts.net.set_gone(detours.gone.clone());
-        self.parts.rpc.routes().set_detours(detours);
+
+        // A member may return over a connection that never closed, so no new connection wakes the
+        // callers that wait for it.
+        for peer in self.parts.rpc.set_detours(detours) {
+            if self.is_reachable(peer) {
+                self.route_requests.on_connected(peer);
+            }
+        }
     }
 
     /// Reads stored events in the background, and reports them to the node. After a failed read,

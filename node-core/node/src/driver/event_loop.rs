@@ -18,7 +18,7 @@ use covey_database::StoreEvent;
 use covey_net::{DuplicateIdentity, PeerAddresses};
 use covey_node_logic::{
     Command, CommandError, CommandOutcome, Input, Node, membership::Loss, message::Message,
-    migration::Migration,
+    migration::Migration, records::PeerState,
 };
 use covey_os::{clock::Clock, entropy, timer};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
@@ -296,10 +296,14 @@ impl Driver {
 
         let mut members = BTreeMap::new();
         let mut alive = BTreeSet::new();
+        let mut suspect = BTreeSet::new();
         for (node, role, state) in self.node.members() {
             members.insert(node, role);
             if node != me && state.is_present() {
                 alive.insert(node);
+            }
+            if state == PeerState::Suspect {
+                suspect.insert(node);
             }
         }
 
@@ -315,6 +319,7 @@ impl Driver {
         let mut membership = MembershipSnapshot {
             members,
             alive,
+            suspect,
             portable: self.node.portable_members().collect(),
             founder: self.node.is_founder(),
             progress,
@@ -418,7 +423,6 @@ impl Driver {
             | Input::EventsDropped { .. }
             | Input::EventsGrown
             | Input::AgentWarm { .. }
-            | Input::AgentSnapshot { .. }
             | Input::LanAddresses(_)
             | Input::Lease { lease_update: LeaseUpdate::Granted { .. }, .. } => ViewChange::Nothing,
             _ => ViewChange::State,
@@ -651,7 +655,8 @@ impl Driver {
     }
 
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {
-        node == self.node.id() || self.connected.contains(&node)
+        node == self.node.id()
+            || (self.connected.contains(&node) && !self.parts.rpc.routes().is_down(node))
     }
 
     /// Answers a caller that needs the route to an agent, or lets it wait until a route appears.

@@ -52,7 +52,7 @@ impl DecisionLog {
                 info!("suspending the agent for its move");
             }),
             Effect::RestoreAgent { name, state: Some(state), .. }
-                if node.spec(name).is_some_and(|spec| spec.data.is_some()) =>
+                if node.spec(name).is_some_and(|spec| spec.keeps_state()) =>
             {
                 self.write(name, node, &|| log_snapshot(state, node, clock));
             }

@@ -56,7 +56,6 @@ impl Node {
         // The replies are released by `on_appended`, when the records are durable.
         let ticket = self.out.ticket();
         self.events.on_append(ticket);
-        self.migration.on_append(ticket);
         self.crdt.on_append(ticket);
         self.replies_awaiting_disk.insert(ticket, replies);
         self.out.effect(Effect::Append { ticket, records });

@@ -294,7 +294,7 @@ impl Node {
         }
 
         let has_data =
-            spec.data.is_none() || data_record(&self.gossip, self.me, &spec.name).is_some();
+            !spec.keeps_state() || data_record(&self.gossip, self.me, &spec.name).is_some();
         let usage = if is_host && spec.replica_count() == 1 {
             PathUse::Main
         } else if is_host || (port.is_web && has_data && !spec.is_pinned()) {

@@ -7,8 +7,10 @@
 //! This module describes the state of the data to people. It lists problems, and it lists *stakes*:
 //! warnings about the data that a move, a removal or a stop would put at risk.
 
+use std::sync::Arc;
+
 use covey_types::{
-    agent::{Confirmation, DataSetId, PrimaryState, replica::base_of},
+    agent::{AgentSpec, Confirmation, DataSetId, PrimaryState, replica::base_of},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -19,7 +21,7 @@ use crate::{
     node::{Node, NodeView},
     problems::{DataAtStake, Operation, ProblemKind, ProblemSeverity, ProblemView, Remedy},
     records::SharedKey,
-    supervision::{Lineage, TargetChoice, desired_state, stored_agent},
+    supervision::{Lineage, TargetChoice, desired_state, stored_agent, versions_of},
 };
 
 impl Node {
@@ -58,7 +60,7 @@ impl Node {
         problems.extend(self.mass_change_problem(name, &status));
         problems.extend(self.delayed_writes_notice(name, nodes));
 
-        let unreplicated = replication_problem(name, &status, nodes);
+        let unreplicated = replication_problem(name, &status, self.has_state(name), nodes);
         let is_unreplicated = unreplicated.is_some();
         problems.extend(unreplicated);
 
@@ -72,7 +74,14 @@ impl Node {
             Some(DataRisk::Damaged { node }) if *node == self.me => {}
             Some(risk) => {
                 let has_backup = self.agent_backup(name).is_some_and(|it| it.verified.is_some());
-                let mut problem = risk_problem(name, risk, status.confirmation, has_backup, nodes);
+                let mut problem = risk_problem(
+                    name,
+                    self.spec(name),
+                    risk,
+                    status.confirmation,
+                    has_backup,
+                    nodes,
+                );
                 self.offer_floor(name, &mut problem);
                 if let Some(remedy) =
                     status.way_out.as_ref().and_then(|it| way_out_remedy(name, it, nodes))
@@ -85,11 +94,15 @@ impl Node {
         }
 
         // Both have the kind `DataConflict`, so only one is listed. A real problem beats a notice.
-        let conflict = conflict_problem(name, &status.conflicts, nodes);
+        let conflict = conflict_problem(name, &status.conflicts, self.has_state(name), nodes);
         let unused = self.unused_data_problem(name, &status);
         problems.extend(conflict.into_iter().chain(unused).min_by_key(ProblemView::is_notice));
 
         problems
+    }
+
+    pub(super) fn has_state(&self, name: &Name) -> bool {
+        self.spec(name).is_some_and(|spec| spec.handoff.state)
     }
 
     /// Returns the problem of an agent that waits for the absent primary of its data.
@@ -110,6 +123,8 @@ impl Node {
         let offer = wait.offer.as_ref().map(|snapshot| (snapshot.taken, wait.loss));
         let remedy = if wait.needs_primary {
             Remedy::view_node(wait.primary, &primary)
+        } else if offer.is_none() && self.has_state(name) {
+            Remedy::accept_loss_of_state(name, &primary)
         } else {
             Remedy::accept_loss(name, &primary, target.as_deref(), offer)
         };
@@ -135,11 +150,24 @@ impl Node {
         let is_scaled_down = base.is_some_and(|(spec, intent)| {
             spec.data.is_some() && spec.replica_count() > 1 && intent.data_set == unused.version.set
         });
-        let has_agent = base.is_some() || stored_agent(&self.gossip, name).is_some();
+        let agent = stored_agent(&self.gossip, name).or(base);
+        let has_agent = agent.is_some();
+
+        // Unlike a data folder, a state may be dropped by an edit.
+        let is_paused_state = agent.is_some_and(|(spec, intent)| {
+            intent.data_set == unused.version.set
+                && spec.data.is_none()
+                && versions_of(&self.gossip, &spec.name)
+                    .iter()
+                    .any(|it| it.spec.handoff.state)
+        });
 
         let problem = if unused.version.set == DataSetId::RECOVERED {
             let text = format!("The list of snapshots of {name} was damaged; their files are kept");
             agent_problem(ProblemKind::DataConflict, name, text)
+        } else if is_paused_state {
+            let text = format!("{name} no longer uses its state; undo that update to get it back");
+            agent_problem(ProblemKind::DataConflict, name, text).quiet()
         } else if has_agent && !is_scaled_down {
             let text = format!("Conflict: {name} continued without data that it had before");
             agent_problem(ProblemKind::DataConflict, name, text)
@@ -402,6 +430,7 @@ fn with_room_advice(problem: ProblemView) -> ProblemView {
 /// Words a danger to the data of an agent.
 fn risk_problem(
     name: &Name,
+    spec: Option<&Arc<AgentSpec>>,
     risk: &DataRisk,
     confirmation: Confirmation,
     has_backup: bool,
@@ -428,7 +457,7 @@ fn risk_problem(
             let problem = agent_problem(ProblemKind::DataUnprotected, name, text);
 
             let is_windows = nodes.iter().any(|view| view.id == *node && view.os == "windows");
-            if is_windows {
+            if is_windows && spec.is_none_or(|spec| !spec.handoff.state) {
                 let detail =
                     "Windows takes a snapshot only when the agent stops, restarts or moves.";
                 problem.detail(detail).remedy(Remedy::view_snapshots(name))
@@ -491,6 +520,7 @@ fn unconfirmed_problem(
 fn conflict_problem(
     name: &Name,
     conflicts: &[DataConflict],
+    has_state: bool,
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
     let worst = conflicts
@@ -504,8 +534,13 @@ fn conflict_problem(
 
     if worst.is_unreplicated && !worst.is_undone {
         let text = format!("Unreplicated changes to {name} on {node} are set aside");
-        let detail = "An automatic failover keeps every confirmed HTTP write. You need that \
-            version only for other changes, or if you accepted a loss.";
+        let detail = if has_state {
+            "An automatic failover keeps every change that was answered. You need that version \
+             only if you accepted a loss."
+        } else {
+            "An automatic failover keeps every confirmed HTTP write. You need that version only \
+             for other changes, or if you accepted a loss."
+        };
         let problem = agent_problem(ProblemKind::DataConflict, name, text)
             .quiet()
             .waiting_for(worst.snapshot.node);

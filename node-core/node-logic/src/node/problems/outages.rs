@@ -269,7 +269,7 @@ impl Node {
         let mut timers = Vec::new();
 
         // An agent with data is taken over only once its host has been silent for long enough.
-        if let Some(folder) = &desired.spec.data
+        if let Some(folder) = desired.spec.stored_data()
             && let Some(Loss::Seen { silent_for }) = primary_loss(self.local_view(), desired, lost)
             && let Some(left) = folder.takeover_wait().checked_sub(silent_for)
         {

@@ -31,7 +31,7 @@ impl Node {
         Some(
             problem
                 .quiet()
-                .detail("With synchronous replication, all writes wait for that copy."),
+                .detail("All writes wait for that copy, so that a failover loses none."),
         )
     }
 }
@@ -40,6 +40,7 @@ impl Node {
 pub(super) fn replication_problem(
     name: &Name,
     status: &DataStatus,
+    holds_state: bool,
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
     let primary = name_of(status.primary?, nodes);
@@ -48,6 +49,10 @@ pub(super) fn replication_problem(
         ProblemView::new(ProblemKind::DataUnprotected, Subject::Agent(name.clone()), text)
             .detail(format!("If {primary} fails, {name} waits for it. {advice}"))
     };
+
+    let has_fixed_standby = nodes
+        .iter()
+        .any(|node| Some(node.id) != status.primary && !node.portable);
 
     Some(match status.replication.as_ref()? {
         ReplicationStatus::Unknown
@@ -62,6 +67,12 @@ pub(super) fn replication_problem(
             problem(&format!("Copies to {computer} fail: {reason}"))
                 .waiting_for(*standby)
                 .remedy(Remedy::view_node(*standby, &computer))
+        }
+        // Nobody has asked for the replication of a state, so a lack of computers is only a notice.
+        ReplicationStatus::Alone { failure: None } if holds_state && !has_fixed_standby => {
+            problem("A second computer that is not a laptop would take over without asking.")
+                .quiet()
+                .remedy(Remedy::connect_computer())
         }
         ReplicationStatus::Alone { failure: None } if nodes.len() == 1 => {
             problem("Add a second computer.").remedy(Remedy::connect_computer())

@@ -165,7 +165,7 @@ impl Supervision {
         // Falling back is only useful if there is something to lose: a running agent, its data, or
         // the last good version of an update in progress.
         let has_unfinished_update = update.is_some_and(|update| !update.is_complete());
-        let is_worth_guarding = is_up || previous.spec.data.is_some() || has_unfinished_update;
+        let is_worth_guarding = is_up || previous.spec.keeps_state() || has_unfinished_update;
         let is_guarded =
             is_worth_guarding && versions::next_fallback(view.gossip, &spec.name, actor).is_some();
 

@@ -128,11 +128,8 @@ impl Supervision {
             }
             NodeRecordKey::Unmet => self.dirty.append(&mut self.waiting),
             NodeRecordKey::Spare(name) => self.spares.on_record(origin, name, view, out),
-            NodeRecordKey::Snapshot(name) => {
-                self.reporters.record_snapshot(origin, name, view);
-                self.dirty.extend(self.waiting.take(name));
-            }
             NodeRecordKey::Claim(_)
+            | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Migration
             | NodeRecordKey::Joined(_)
             | NodeRecordKey::Views

@@ -167,6 +167,9 @@ impl Supervision {
             let reason = format!("it did not start there: {}", exit.reason);
             out.internal_event(InternalEvent::ArrivalFailed(name.clone(), epoch, reason));
         }
+        if hosted.status.phase == AgentPhase::Migrating {
+            out.internal_event(InternalEvent::AgentMakesWay(name.clone(), epoch));
+        }
         out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
 
         // In the middle of a move, the other node may run the agent, so it is not restarted here.
@@ -475,10 +478,8 @@ impl Supervision {
         });
         set_phase(now, hosted, AgentPhase::Starting, out);
 
-        if hosted.spec.data.is_some() {
+        if hosted.spec.keeps_state() {
             out.internal_event(InternalEvent::AgentAwaitsData(Arc::clone(&hosted.spec), epoch));
-        } else if hosted.spec.keeps_state() {
-            out.internal_event(InternalEvent::AgentAwaitsState(name.clone(), epoch));
         }
     }
 
@@ -541,6 +542,16 @@ impl Supervision {
                 out.effect(Effect::StopAgent { name: name.clone(), epoch, grace, reason });
             }
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating => {
+                let is_move = matches!(
+                    reason,
+                    StopReason::Outdated
+                        | StopReason::NotPermitted
+                        | StopReason::Moved
+                        | StopReason::Released(_)
+                );
+                if is_move || restart_reason.is_some() {
+                    out.internal_event(InternalEvent::AgentMakesWay(name.clone(), epoch));
+                }
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
 
                 // During an update, a stack leaves its containers to the next instance.

@@ -38,6 +38,9 @@ pub enum Exclusion {
     /// The system of the node lacks a feature that the agent needs.
     #[error(transparent)]
     System(SystemLimit),
+    /// The node would keep the agent's state in its database, beside the data set.
+    #[error("its Covey is too old to keep the agent's state")]
+    OldVersion,
     /// The data of the agent was written on this other system.
     #[error("the data stays on {0}, unless the agent lists its systems (`--os`)")]
     DataSystem(String),
@@ -233,7 +236,7 @@ pub fn travels_with(
     node: NodeId,
     summary: &NodeSummary,
 ) -> bool {
-    summary.portable && spec.data.is_some() && intent.pin == Some(node)
+    summary.portable && spec.keeps_state() && intent.pin == Some(node)
 }
 
 /// Returns `true` if the owner of a node allows the program of an agent there.
@@ -275,6 +278,9 @@ fn add_static_violations(spec: &AgentSpec, summary: &NodeSummary, violations: &m
 
     if let Some(limit) = system_limit(spec, &summary.os) {
         violations.push(Exclusion::System(limit));
+    }
+    if spec.handoff.state && !summary.commits_state {
+        violations.push(Exclusion::OldVersion);
     }
     if !rule.os.is_empty() && !rule.os.contains(&summary.os) {
         violations.push(Exclusion::Os(summary.os.clone()));
