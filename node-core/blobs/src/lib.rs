@@ -66,6 +66,7 @@ mod file_proxy;
 mod fingerprints;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod growing;
 mod in_place;
 mod incremental;
 mod index;
@@ -107,6 +108,7 @@ pub use file::FileChunk;
 pub use file_proxy::FileProxy;
 pub use file_proxy::outside::OutsideFiles;
 pub use fingerprints::FolderFingerprints;
+pub use growing::GrowingFile;
 pub use in_place::{PlaceUpdate, TreeOrigin};
 pub use install::Installation;
 pub use journal::{DamagedJournal, Journal, JournalDamage};

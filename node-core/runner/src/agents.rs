@@ -5,8 +5,8 @@
 //! name and an epoch. Each instance has a task that follows it from its start to its exit. This
 //! file has that life cycle and the delivery of calls; the submodules add the other methods.
 //!
-//! Some agents can export their in-memory state, so that it moves with them to another node. This
-//! is a *hand-off*, and only instances of such agents have a `handoff`.
+//! Some agents have a state or a data folder, which moves with them to another node. This is a
+//! *hand-off*, and only instances of such agents have a `handoff`.
 
 mod commit;
 mod data;
@@ -19,6 +19,7 @@ mod measure;
 mod places;
 mod requirements;
 mod stacks;
+mod state;
 
 use std::{
     sync::{
@@ -59,16 +60,18 @@ use crate::{
     node_api::AgentIdentity,
     runtime::{
         agent::{EndpointServer, InstanceRuntime, RunningAgent},
+        backlog::{MailboxSlot, SlotKind},
         builtin,
         commit::CommitTable,
         disks::DiskMonitor,
         host_state::{ExitCounts, HostInner},
-        instance::{Instance, MailboxSlot},
+        instance::Instance,
         launch,
         lifecycle::{TerminateOrder, ended_by},
         mailbox::{Mailbox, PendingAnswer},
         mcp::{self, McpServer},
         program, resources,
+        state::KeyedCall,
         table::{InstanceLookup, InstanceTable},
     },
     span::agent_span,
@@ -225,15 +228,15 @@ impl Host {
             return;
         };
 
-        if agent.instance.handoff.is_some() {
-            let export_and_stop = handoff::stop(Arc::clone(&self.inner), agent, grace);
+        if agent.instance.state.is_some() {
+            let export_and_stop = state::stop(Arc::clone(&self.inner), agent, grace);
             self.inner.tasks.spawn_critical("hand-off", export_and_stop);
         } else {
             agent.instance.stop(grace);
         }
     }
 
-    /// Provides the state that a starting instance waits for, or lets it begin without one. Emits
+    /// Provides the encoded `DataStart` that a starting instance waits for. Emits
     /// [`HostEvent::Started`] or [`HostEvent::Exited`].
     pub fn restore_agent(&self, name: &Name, epoch: Epoch, state: Option<AgentState>) {
         if let Some(agent) = self.stateful_agent(name, epoch)
@@ -243,47 +246,18 @@ impl Host {
         }
     }
 
-    /// Asks an instance to merge in the state of a duplicate. After a network partition an agent
-    /// may have run twice, and only one of the two instances continues.
-    ///
-    /// The merge happens between two calls. An instance that cannot merge the state continues
-    /// unchanged.
-    pub fn merge_agent(&self, name: &Name, epoch: Epoch, state: AgentState) {
-        if let Some(agent) = self.stateful_agent(name, epoch) {
-            self.inner
-                .tasks
-                .spawn_critical("hand-off", handoff::merge(agent, state));
-        }
+    /// Returns the current state of an agent; `None` if it is not here, or has no state.
+    #[must_use]
+    pub fn state(&self, name: &Name) -> Option<AgentState> {
+        self.table.latest(name)?.instance.state.as_ref()?.current()
     }
 
-    /// Returns the current state of an agent, or the reason why exporting it failed. Returns `None`
-    /// if the agent is not here, or does not export its state.
-    pub async fn state(&self, name: &Name) -> Option<Result<AgentState, String>> {
-        let agent = self
-            .table
-            .latest(name)
-            .filter(|agent| agent.instance.handoff.is_some())?;
-
-        let is_final = false;
-        Some(agent.snapshot(is_final).await)
-    }
-
-    /// Holds back new calls to an instance, and lets it finish those in progress. Emits
-    /// [`HostEvent::Suspended`] unless the instance is resumed first, or [`HostEvent::Exited`] if
-    /// it ends.
+    /// Ends an instance that moves, after the calls in progress. Emits [`HostEvent::Suspended`] with
+    /// its last snapshot, and then [`HostEvent::Exited`].
     pub fn suspend_agent(&self, name: &Name, epoch: Epoch) {
         if let Some(agent) = self.stateful_agent(name, epoch) {
             let suspend = handoff::suspend(Arc::clone(&self.inner), agent);
             self.inner.tasks.spawn_critical("hand-off", suspend);
-        }
-    }
-
-    /// Resumes a suspended instance and delivers the calls that were held back.
-    pub fn resume_agent(&self, name: &Name, epoch: Epoch) {
-        if let Some(agent) = self.stateful_agent(name, epoch)
-            && let Some(handoff) = &agent.instance.handoff
-        {
-            handoff.resume();
         }
     }
 
@@ -372,8 +346,8 @@ impl Host {
             None
         };
 
-        // `admit` waits while the agent is suspended for a hand-off. It may be suspended again
-        // before we deliver the call, in which case we go back to waiting.
+        // `admit` waits until the agent has its data. It may begin to stop before we deliver the
+        // call, in which case we go back to waiting.
         let delivery = loop {
             if agent.instance.is_stopping() {
                 return Err(LocalCallError::Stopping);
@@ -387,33 +361,7 @@ impl Host {
             }
         };
 
-        let result = match delivery {
-            DeliveryState::Done(result) => result,
-            DeliveryState::Sleeping(slot) if call.expects_response => {
-                builtin::sleep(&agent.instance, slot, &call).await
-            }
-            // The agent's mailbox had no free slot.
-            DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
-            // The caller expects no response, so the sleep continues in the background.
-            DeliveryState::Sleeping(slot) => {
-                let instance = Arc::clone(&agent.instance);
-                self.inner.tasks.spawn(async move {
-                    let _unanswered = builtin::sleep(&instance, slot, &call).await;
-                });
-                Ok(Bytes::new())
-            }
-            DeliveryState::Queued(pending_response) => {
-                let _measured = agent.instance.meter.waits.begin_call();
-                Mailbox::wait_for_answer(pending_response, &call).await
-            }
-            // Boxed, because this future is large and would otherwise enlarge the future of every
-            // call.
-            DeliveryState::Tool(server) => {
-                let _measured = agent.instance.meter.waits.begin_call();
-                let node_api = &self.inner.programs.agent_api;
-                Box::pin(mcp::call_tool(&server, &agent.instance, node_api, &call)).await
-            }
-        };
+        let result = self.complete(&agent, &call, delivery).await;
 
         if let Some(method) = metered_method {
             agent.instance.meter.count(&method, start_time.elapsed(), &result);
@@ -423,6 +371,58 @@ impl Host {
             self.table.count(name);
         }
 
+        result
+    }
+
+    /// Waits for the result of a delivered call, and until the agent's state lets it leave.
+    async fn complete(
+        &self,
+        agent: &RunningAgent,
+        call: &LocalCall,
+        delivery: DeliveryState,
+    ) -> Result<Bytes, LocalCallError> {
+        let was_queued = matches!(delivery, DeliveryState::Queued(Ok(_)));
+        let result = match delivery {
+            DeliveryState::Done(result) => result,
+            DeliveryState::Sleeping(slot) if call.expects_response => {
+                builtin::sleep(&agent.instance, slot, call).await
+            }
+            // The agent's mailbox had no free slot.
+            DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
+            // The caller expects no response, so the sleep continues in the background.
+            DeliveryState::Sleeping(slot) => {
+                let (instance, call) = (Arc::clone(&agent.instance), call.clone());
+                self.inner.tasks.spawn(async move {
+                    let _unanswered = builtin::sleep(&instance, slot, &call).await;
+                });
+                Ok(Bytes::new())
+            }
+            DeliveryState::Queued(pending_response) => {
+                let _measured = agent.instance.meter.waits.begin_call();
+                Mailbox::wait_for_answer(pending_response, call).await
+            }
+            // Boxed, because this future is large and would otherwise enlarge the future of every
+            // call.
+            DeliveryState::Tool(server) => {
+                let _measured = agent.instance.meter.waits.begin_call();
+                let node_api = &self.inner.programs.agent_api;
+                Box::pin(mcp::call_tool(&server, &agent.instance, node_api, call)).await
+            }
+        };
+
+        let is_answer = matches!(
+            result,
+            Ok(_) | Err(LocalCallError::Agent { .. } | LocalCallError::Unfinished)
+        );
+        if let Some(saved) = &agent.instance.state
+            && call.expects_response
+            && is_answer
+        {
+            let needs_export = was_queued && agent.is_asked_for_state();
+            if needs_export || saved.gate.pending().is_some() {
+                Box::pin(state::release(&self.inner, agent, saved, call, needs_export)).await?;
+            }
+        }
         result
     }
 
@@ -611,8 +611,10 @@ impl Host {
         let mut start_event = StartNotifier::new(&self.inner.events, &name, epoch);
         let exit = match &agent.runtime {
             InstanceRuntime::Builtin(builtin) => {
-                start_event.report_ready(&agent.instance);
-                let reason = builtin.run_to_end(&mut orders, || self.inner.logs.open(&name)).await;
+                let on_started = || start_event.report_ready(&agent.instance);
+                let reason =
+                    launch::run_builtin(&self.inner, &agent, builtin, &mut orders, on_started)
+                        .await;
                 let handling = matches!(reason, ExitReason::OverTime { .. });
                 AgentExit { reason, tail: Vec::new(), handling }
             }
@@ -731,18 +733,37 @@ fn deliver(agent: &RunningAgent, call: &LocalCall) -> DeliveryState {
         };
     }
 
+    let Instance { state, backlog, .. } = &*agent.instance;
+    if let Some(state) = state
+        && let Some(outcome) = KeyedCall::of(call).and_then(|keyed| state.recall(&keyed))
+    {
+        return DeliveryState::Done(match outcome {
+            // A notice has no answer, so its change is all that it needs.
+            Err(LocalCallError::Unfinished) | Ok(_) if !call.expects_response => Ok(Bytes::new()),
+            outcome => outcome,
+        });
+    }
+
     match &agent.runtime {
         InstanceRuntime::Endpoint(_) => refuse_message(),
-        InstanceRuntime::Builtin(builtin) => match builtin.handle(&call.method, &call.params) {
-            Some(_nobody_waits) if !call.expects_response => DeliveryState::Done(Ok(Bytes::new())),
-            Some(result) => DeliveryState::Done(result),
-            None => DeliveryState::Sleeping(agent.instance.reserve_slot()),
-        },
+        InstanceRuntime::Builtin(builtin) => {
+            let result = match state {
+                Some(saved) => state::call_builtin(builtin, saved, call),
+                None => builtin.handle(&call.method, &call.params),
+            };
+            match result {
+                Some(_nobody_waits) if !call.expects_response => {
+                    DeliveryState::Done(Ok(Bytes::new()))
+                }
+                Some(result) => DeliveryState::Done(result),
+                None => DeliveryState::Sleeping(backlog.reserve(SlotKind::Message, 0)),
+            }
+        }
         InstanceRuntime::Process(mailbox) if call.expects_response => {
-            DeliveryState::Queued(mailbox.enqueue(&agent.instance, call))
+            DeliveryState::Queued(mailbox.enqueue(backlog, call))
         }
         InstanceRuntime::Process(mailbox) => {
-            DeliveryState::Done(mailbox.notify(&agent.instance, call).map(|()| Bytes::new()))
+            DeliveryState::Done(mailbox.notify(backlog, call).map(|()| Bytes::new()))
         }
     }
 }

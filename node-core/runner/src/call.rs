@@ -87,6 +87,13 @@ pub enum LocalCallError {
     /// The agent ended before it answered; the call may have been executed.
     #[error("the agent ended before it answered")]
     Crashed,
+    /// A different call has used the idempotency key. The call was not executed.
+    #[error("the key belongs to a different call")]
+    KeyReused,
+    /// An earlier call under the same idempotency key saved a change, but no answer. The call was
+    /// not executed again, and no retry will be.
+    #[error("the call saved a change but never finished, so it is not run again")]
+    Unfinished,
     /// No response came before the deadline; the call may have been executed, or may yet be.
     #[error("no answer before the deadline")]
     TimedOut,

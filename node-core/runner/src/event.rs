@@ -10,12 +10,10 @@ use covey_types::{
 pub enum HostEvent {
     /// The agent accepts calls.
     Started { name: Name, epoch: Epoch },
-    /// The agent is ready to restore its state.
+    /// The instance is ready for its data.
     Warm { name: Name, epoch: Epoch },
-    /// The agent has no call in progress and accepts none. `result` is its exported state.
+    /// The agent has ended for a move. `result` describes its last snapshot.
     Suspended { name: Name, epoch: Epoch, result: Result<AgentState, String> },
-    /// The agent exported its state.
-    Snapshot { name: Name, epoch: Epoch, state: AgentState },
     /// The data of an agent changed, or was checked.
     Data { name: Name, report: DataReport },
     /// The instance ended and left nothing behind; emitted exactly once per start.

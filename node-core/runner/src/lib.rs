@@ -103,6 +103,7 @@ pub use runtime::container::{
 pub use runtime::data::STARTING_OR_ENDING;
 pub use runtime::folders::check::check_records;
 pub use runtime::folders::{GrantNeed, PlaceGrant, SnapshotDisk, stored_catalogs};
+pub use runtime::state::read_state;
 pub use sandbox::can_confine;
 pub use span::agent_span;
 pub use wait_meter::MeasuredWait;

@@ -99,6 +99,8 @@ impl InstanceMeter {
                 LocalCallError::Unknown
                 | LocalCallError::StaleEpoch
                 | LocalCallError::Stopping
+                | LocalCallError::KeyReused
+                | LocalCallError::Unfinished
                 | LocalCallError::TooBig { .. }
                 | LocalCallError::NotJson,
             ) => return,

@@ -11,7 +11,8 @@
 //!
 //! The modules have no import cycle, which `cargo xtask lint tidy` checks. From the bottom:
 //!
-//! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] do not use instances.
+//! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`], [`backlog`], [`state`] and [`exec`]
+//!    do not use instances.
 //! 2. [`instance`] has the identity, the limits and the stop requests of one run, for any runtime.
 //! 3. [`mailbox`], [`resources`] and [`supervisor`] serve both programs and containers, and
 //!    [`data`] snapshots and restores their [`folders`].
@@ -20,6 +21,7 @@
 //!    runs them. [`commit`] replicates their writes.
 
 pub(crate) mod agent;
+pub(crate) mod backlog;
 pub(crate) mod builtin;
 pub(crate) mod commit;
 pub(crate) mod container;
@@ -50,6 +52,7 @@ pub(crate) mod program;
 pub(crate) mod resources;
 pub(crate) mod stack_table;
 pub(crate) mod start_timeout;
+pub(crate) mod state;
 pub(crate) mod supervisor;
 pub(crate) mod table;
 pub(crate) mod usage;

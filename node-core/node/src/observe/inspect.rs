@@ -1,4 +1,4 @@
-//! Details that only one node knows: its links, its log, and the calls and states of its agents.
+//! Details that only one node knows: its links, its log, and the calls of its agents.
 //!
 //! These details are not replicated, so a node queries the member that has them when a person wants
 //! to see them. Each query states the role that the asking member needs. A *link* is the connection
@@ -12,12 +12,10 @@ use covey_os::logging;
 use covey_runner::{Host, Icon, MethodMeasure};
 use covey_types::{
     Name, NodeId,
-    agent::{AgentState, MethodDescription, ServiceStatus},
+    agent::{MethodDescription, ServiceStatus},
     certificate::Role,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use tokio::time::timeout;
 use ts_rs::TS;
 
 use crate::{
@@ -49,13 +47,6 @@ pub(crate) struct MethodsQuery {
 /// project.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ServicesQuery {
-    pub(crate) agent: Name,
-}
-
-/// Query for the state of an agent; for operators only. The response is `None` if the agent exports
-/// no state in time.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct StateQuery {
     pub(crate) agent: Name,
 }
 
@@ -110,13 +101,6 @@ impl PeerQuery for ServicesQuery {
     type Response = Vec<ServiceView>;
 }
 
-impl PeerQuery for StateQuery {
-    const NAME: &'static str = "agent_state";
-    const ROLE: Role = Role::Operator;
-    const TIMEOUT: Duration = Duration::from_secs(5);
-    type Response = Option<AgentStateText>;
-}
-
 impl PeerQuery for IconQuery {
     const NAME: &'static str = "icon";
     const ROLE: Role = Role::Observer;
@@ -149,12 +133,6 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     rpc.register(move |_, query: IconQuery| {
         let host = host.clone();
         async move { Some(host.icon(&query.agent).await.map(Icon::into_bytes)) }
-    });
-
-    let host = base.host.clone();
-    rpc.register(move |_, query: StateQuery| {
-        let host = host.clone();
-        async move { Some(state(&host, &query.agent).await) }
     });
 }
 
@@ -222,62 +200,6 @@ pub struct MethodProfile {
     pub params: String,
 }
 
-/// Exported state of an agent, as text for people.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct AgentStateText {
-    /// Size of the state in bytes.
-    pub size: u64,
-    /// Indented JSON, at most [`Self::MAX_TEXT`] bytes; `None` for a state above
-    /// [`Self::MAX_STATE`].
-    pub text: Option<String>,
-}
-
-impl AgentStateText {
-    /// Maximum size of a state that is parsed, in bytes.
-    pub const MAX_STATE: usize = 1 << 20;
-    /// Maximum length of the text in bytes: some thousand lines.
-    pub const MAX_TEXT: usize = 64 << 10;
-    /// A field's value is masked if the field's name contains one of these words.
-    const SECRET_WORDS: [&str; 4] = ["password", "secret", "token", "key"];
-    const MASK: &str = "***";
-
-    fn new(state: &AgentState) -> Self {
-        Self { size: u64::try_from(state.len()).unwrap_or(u64::MAX), text: Self::render(state) }
-    }
-
-    /// Formats a state with its secrets masked; `None` if the state is too large or not JSON.
-    fn render(state: &AgentState) -> Option<String> {
-        if state.len() > Self::MAX_STATE {
-            return None;
-        }
-
-        let mut value: Value = serde_json::from_slice(&state.0).ok()?;
-        mask(&mut value);
-
-        let mut text = format!("{value:#}");
-        text.truncate(text.floor_char_boundary(Self::MAX_TEXT));
-        Some(text)
-    }
-}
-
-/// Masks the values of fields that may hold secrets, at any depth.
-fn mask(value: &mut Value) {
-    match value {
-        Value::Array(items) => items.iter_mut().for_each(mask),
-        Value::Object(fields) => {
-            for (name, value) in fields {
-                let name = name.to_lowercase();
-                if AgentStateText::SECRET_WORDS.iter().any(|part| name.contains(part)) {
-                    *value = Value::from(AgentStateText::MASK);
-                } else {
-                    mask(value);
-                }
-            }
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
-    }
-}
-
 /// Returns the methods that a local agent describes, and then the others that it has handled.
 fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
     let mut measures = host.measure_methods(name);
@@ -318,18 +240,6 @@ fn services(host: &Host, name: &Name) -> Vec<ServiceView> {
         .collect()
 }
 
-/// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.
-async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
-    /// An agent exports its state only after it has finished its current message, which may take
-    /// long. A person is waiting, so we give up early.
-    const TIMEOUT: Duration = Duration::from_secs(1);
-
-    match timeout(TIMEOUT, host.state(name)).await {
-        Ok(Some(Ok(state))) => Some(AgentStateText::new(&state)),
-        _ => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -362,28 +272,5 @@ mod tests {
     #[test]
     fn icon_query_keeps_its_encoding() {
         crate::rpc::check_corpus::<IconQuery>();
-    }
-
-    #[test]
-    fn state_query_keeps_its_encoding() {
-        crate::rpc::check_corpus::<StateQuery>();
-    }
-
-    #[test]
-    fn state_is_shown_without_secrets() {
-        let state = br#"{"users":[{"name":"ada","apiKey":"k-1"}],"Password":"x"}"#;
-        let state_text = AgentStateText::new(&state.to_vec().into());
-
-        let text = state_text.text.unwrap();
-        assert!(text.contains("ada"), "{text}");
-        assert!(!text.contains("k-1") && !text.contains("\"x\""), "{text}");
-    }
-
-    #[test]
-    fn large_state_shows_only_its_size() {
-        let state = vec![b' '; AgentStateText::MAX_STATE + 1];
-        let state_text = AgentStateText::new(&state.into());
-
-        assert_eq!(state_text, AgentStateText { size: (1 << 20) + 1, text: None });
     }
 }

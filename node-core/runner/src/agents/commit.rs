@@ -4,12 +4,12 @@ use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     Epoch, Name, NodeId,
-    agent::{AgentSpec, CommitPolicy, PrimaryState},
+    agent::{AgentSpec, CommitPolicy},
 };
 use tokio::time::sleep;
 use tracing::Instrument as _;
 
-use super::Host;
+use super::{Host, state};
 use crate::{
     node_api::CommitTunnel,
     runtime::{
@@ -41,17 +41,25 @@ impl Host {
         }
     }
 
-    /// Waits until all that an instance has written to its data folder is as safe as the
+    /// Waits until all that an instance has written to its data is as safe as the
     /// [policy](Self::set_commit_policy) demands, however long that takes. Cancel safe.
     ///
     /// # Errors
     ///
     /// The writes may be lost, so no client must be told that they have succeeded.
     pub async fn commit(&self, name: &Name, epoch: Epoch) -> Result<(), CommitError> {
-        if !self.is_primary(name) {
+        if !self.inner.is_primary(name) {
             return Err(CommitError::Ended);
         }
         self.expect_write(name, epoch);
+
+        if self.catalog(name).holds_state {
+            let InstanceLookup::Found(agent) = self.table.find(name, epoch) else {
+                return Err(CommitError::Ended);
+            };
+            let is_saved = Box::pin(state::save_all(&self.inner, &agent)).await;
+            return if is_saved { Ok(()) } else { Err(CommitError::Ended) };
+        }
 
         let barrier = self.commits.barrier(name, epoch).ok_or(CommitError::Ended)?;
 
@@ -63,7 +71,7 @@ impl Host {
             sleep(TRIAL_POLL_INTERVAL).await;
         }
 
-        barrier.pass(|| self.is_primary(name)).await
+        barrier.pass(|| self.inner.is_primary(name)).await
     }
 
     /// Sets the policy for the running instance of an agent, and for later ones.
@@ -91,12 +99,5 @@ impl Host {
                 .tasks
                 .spawn_critical("commits", commits.instrument(agent_span(&spec.name)));
         }
-    }
-
-    /// Returns `false` if the catalog says that another node may continue with the agent's data.
-    fn is_primary(&self, name: &Name) -> bool {
-        self.catalog(name).primary.as_ref().is_none_or(|primary| {
-            primary.node == self.node() && !matches!(primary.state, PrimaryState::Lost(_))
-        })
     }
 }

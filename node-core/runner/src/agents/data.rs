@@ -28,10 +28,7 @@ use tracing::Instrument as _;
 use super::Host;
 use crate::{
     node_api::FetchError,
-    runtime::{
-        container::places::recreate_volume, disks::DiskMonitor, process::tree,
-        table::InstanceLookup,
-    },
+    runtime::{container::places::recreate_volume, disks::DiskMonitor, table::InstanceLookup},
     span::agent_span,
 };
 
@@ -155,6 +152,10 @@ impl Host {
             DataOperation::Retire(version) => {
                 host.on_disk(move |folders| folders.retire(&agent, &version)).await
             }
+            DataOperation::ImportState { set, state } => {
+                host.on_disk(move |folders| folders.import_state(&agent, set, &state))
+                    .await
+            }
             DataOperation::EndStandby => host.on_disk(move |folders| folders.unstage(&agent)).await,
         };
 
@@ -240,10 +241,6 @@ impl Host {
         if is_closed {
             host.report_data(name, DataOutcome::Done).await;
             return Ok(());
-        }
-
-        if !tree::CAN_PAUSE {
-            return Err(io::Error::other("this system takes snapshots only of stopped agents"));
         }
 
         // If the folder is open but has no instance, the last run ended without its final snapshot.
@@ -371,5 +368,6 @@ fn title_of(operation: &DataOperation) -> &'static str {
         DataOperation::Replace(_, ReplacementStep::Apply(_)) => "apply a restore or an import",
         DataOperation::AbandonReplacement(_) => "cancel a restore or an import",
         DataOperation::SetCommitPolicy(_) => "set the policy for commits",
+        DataOperation::ImportState { .. } => "convert a stored state",
     }
 }

@@ -75,7 +75,7 @@ impl Host {
             epoch: instance.epoch,
             kind: instance.kind,
             accepts_calls: !instance.accepts_no_messages || instance.kind == AgentKind::Mcp,
-            mailbox: (instance.pending_messages(), instance.limits.mailbox),
+            mailbox: instance.backlog.fill(),
             calls,
             failed,
             crashes: self.inner.exits.count(&instance.name),

@@ -22,7 +22,7 @@ pub(crate) struct RunningAgent {
     pub(crate) runtime: InstanceRuntime,
     /// MCP server; `None` for other agents.
     pub(crate) mcp: Option<Arc<McpServer>>,
-    /// Data folder; `None` if the specification has none.
+    /// Data set with a data folder or a state; `None` if the specification has neither.
     pub(crate) folder: Option<InstanceFolder>,
     /// `None` if the agent has nothing to probe.
     pub(crate) prober: Option<Box<Mutex<Prober>>>,
@@ -53,7 +53,7 @@ pub(crate) enum EndpointServer {
 
 impl RunningAgent {
     pub(crate) fn new(instance: Arc<Instance>, spec: &AgentSpec, node: &Arc<dyn NodeApi>) -> Self {
-        let runtime = InstanceRuntime::new(spec, node);
+        let runtime = InstanceRuntime::new(&instance, spec, node);
         let mcp = runtime.mcp_server(spec).map(Arc::new);
         let prober = Prober::new(spec).map(|prober| Box::new(Mutex::new(prober)));
         let host_network_ports = spec.host_network_numbers().collect();
@@ -80,7 +80,7 @@ impl RunningAgent {
 }
 
 impl InstanceRuntime {
-    fn new(spec: &AgentSpec, node: &Arc<dyn NodeApi>) -> Self {
+    fn new(instance: &Instance, spec: &AgentSpec, node: &Arc<dyn NodeApi>) -> Self {
         match &spec.runtime {
             Runtime::Builtin { agent } => Self::Builtin(Builtins::new(*agent)),
             Runtime::Endpoint { port, url: None } => {
@@ -91,7 +91,9 @@ impl InstanceRuntime {
                 let api = HostedApi::new(url, &spec.secrets, Arc::clone(node));
                 Self::Endpoint(EndpointServer::Api(Arc::new(api)))
             }
-            Runtime::Program(_) | Runtime::Project(_) => Self::Process(Mailbox::new(&spec.limits)),
+            Runtime::Program(_) | Runtime::Project(_) => {
+                Self::Process(Mailbox::new(&spec.limits, instance.state.clone()))
+            }
         }
     }
 

@@ -22,7 +22,8 @@ use tokio::time::{self, MissedTickBehavior};
 
 use self::bidder::Bidder;
 use super::{
-    instance::{Instance, MailboxSlot},
+    backlog::MailboxSlot,
+    instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
 };
 use crate::{
@@ -92,7 +93,7 @@ impl Builtins {
         }
     }
 
-    /// Exports the state as JSON for a hand-off.
+    /// Exports the state as JSON.
     pub(crate) fn state(&self) -> AgentState {
         let text = match self {
             Self::Echo | Self::Delegate => "null".to_owned(),

@@ -13,6 +13,7 @@ mod operations;
 mod originals;
 mod pace;
 mod pause;
+mod state;
 
 use std::{
     io,
@@ -40,12 +41,10 @@ use self::{
 };
 use super::{
     folders::SnapshotContext,
-    handoff::HandOffState,
     host_state::HostInner,
     instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
     process::tree,
-    resources::RunContext,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 
@@ -64,6 +63,8 @@ pub(crate) struct InstanceFolder {
     stop_grace: Duration,
     /// Notified once the folder is open.
     opened: Notify,
+    /// Notified once the instance accepts calls.
+    started: Notify,
     /// `true` once the program has ended. Locked during a snapshot, to keep the snapshots in order.
     has_ended: Arc<Mutex<bool>>,
     pace: parking_lot::Mutex<Pace>,
@@ -92,10 +93,11 @@ impl InstanceFolder {
         let is_stack = project.is_some_and(|project| !project.standalone);
 
         Some(Self {
-            folder: spec.data.clone()?,
+            folder: spec.stored_data()?.clone(),
             project: project.map(|project| Box::new(Project::clone(project))),
             stop_grace: spec.stop_grace(),
             opened: Notify::new(),
+            started: Notify::new(),
             has_ended: Arc::default(),
             pace: parking_lot::Mutex::default(),
             is_written: AtomicBool::new(false),
@@ -106,11 +108,16 @@ impl InstanceFolder {
         })
     }
 
-    /// Stops the program because the agent moves to another node. The new instance continues from
-    /// the snapshot that is taken after the stop.
-    pub(crate) fn hand_over(&self, instance: &Instance) {
+    /// Records that the program is about to stop because the agent moves, and returns its grace
+    /// period. The new instance continues from the snapshot that is taken after the stop.
+    pub(crate) fn begin_move(&self) -> Duration {
         self.is_moving.store(true, Ordering::Release);
-        instance.stop(self.stop_grace);
+        self.stop_grace
+    }
+
+    /// Records that the instance accepts calls.
+    pub(crate) fn mark_started(&self) {
+        self.started.notify_one();
     }
 
     /// Records that a client has reached the program.
@@ -134,26 +141,27 @@ impl InstanceFolder {
     pub(crate) async fn prepare(
         &self,
         host: &HostInner,
-        context: RunContext<'_>,
+        instance: &Instance,
+        log: &InstanceLog,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         arrival_check: BoxFuture<'_, Option<String>>,
     ) -> Result<(), ExitReason> {
-        let name = &context.instance.name;
-        self.log.get_or_init(|| context.log.clone());
-        if self.folder.synchronous && !tree::CAN_PAUSE {
+        let name = &instance.name;
+        self.log.get_or_init(|| log.clone());
+        if self.folder.synchronous && !can_snapshot_running(instance) {
             let error = "this system can't pause programs, which synchronous replication needs; \
                          switch it off, or use a computer with Linux or macOS";
             return Err(ExitReason::CannotRun { error: error.to_owned() });
         }
 
         let start = tokio::select! {
-            start = receive_data(host, context.instance, arrival_check) => start,
+            start = receive_data(host, instance, arrival_check) => start,
             order = orders.recv() => return Err(ended_by(order)),
         };
 
         let open_result = match start {
             Ok(start) => self
-                .open(host, name, start)
+                .open(host, instance, start)
                 .await
                 .map_err(|error| exit_reason_for(&error)),
             Err(reason) => Err(reason),
@@ -166,9 +174,9 @@ impl InstanceFolder {
             }
         }
 
-        if !tree::CAN_PAUSE {
+        if !can_snapshot_running(instance) {
             let text = "this system takes snapshots of its data folder only after it has ended";
-            context.log.write(LogStream::Host, text.to_owned());
+            log.write(LogStream::Host, text.to_owned());
         }
         self.opened.notify_one();
         Ok(())
@@ -179,9 +187,10 @@ impl InstanceFolder {
     async fn open(
         &self,
         host: &HostInner,
-        name: &Name,
+        instance: &Instance,
         start: DataStart,
     ) -> Result<DataOutcome, FetchError> {
+        let name = &instance.name;
         let start = self.undo_trial(host, name, start).await?;
         let open = || {
             let name = name.clone();
@@ -189,7 +198,11 @@ impl InstanceFolder {
             let exclude = self.folder.exclude.clone();
             let project = self.project.clone();
             let leftovers = host.programs.leftovers.clone();
+            let state = instance.state.clone();
             host.on_disk(move |folders| {
+                if let Some(state) = &state {
+                    return folders.open_state(&name, &start, state);
+                }
                 if let Some(since) = start.adopts_since {
                     folders.adopt_leftover(&name, &leftovers, since, start.set)?;
                 }
@@ -240,6 +253,14 @@ impl InstanceFolder {
     /// Takes the last snapshot. If the agent is moving, reports that snapshot as the state for the
     /// next instance.
     pub(crate) async fn close(&self, host: &HostInner, instance: &Instance, reason: &ExitReason) {
+        self.save_last_changes(host, instance).await;
+
+        // A node that is shutting down skips the last snapshot. The folder stays open, and is
+        // snapshotted at the next start of the node.
+        if host.is_closed() {
+            return;
+        }
+
         let mut has_ended = self.has_ended.lock().await;
         *has_ended = true;
 
@@ -281,6 +302,10 @@ impl InstanceFolder {
         host: &HostInner,
         instance: &Instance,
     ) -> io::Result<()> {
+        if !can_snapshot_running(instance) {
+            return Err(io::Error::other("this system takes snapshots only of stopped agents"));
+        }
+
         match self.attempt_and_report(host, instance, Occasion::Requested).await? {
             Attempt::Done(()) => Ok(()),
             Attempt::Postponed | Attempt::NoProgram => Err(no_program()),
@@ -308,7 +333,9 @@ impl InstanceFolder {
             }
             Ok(attempt) => return Ok(attempt),
             // The program has ended meanwhile, and `close` takes the last snapshot.
-            Err(error) if instance.workload().is_none() => return Err(error),
+            Err(error) if instance.workload().is_none() && instance.state.is_none() => {
+                return Err(error);
+            }
             Err(error) => Err(error),
         };
 
@@ -440,40 +467,35 @@ async fn prefetch(host: &HostInner, name: &Name) -> Result<(), FetchError> {
     Ok(())
 }
 
-/// Reports the start of an instance, and snapshots its folder until the instance ends.
-pub(crate) async fn follow_folder(
-    host: &HostInner,
-    instance: &Instance,
-    folder: &InstanceFolder,
-    handoff: &HandOffState,
-) {
-    let name = &instance.name;
-    let started = Notify::new();
-    folder.opened.notified().await;
+/// Returns `false` if a snapshot would need a pause of the program, which this system lacks.
+fn can_snapshot_running(instance: &Instance) -> bool {
+    tree::CAN_PAUSE || instance.state.is_some()
+}
 
-    let report_start = async {
-        handoff.ready().await;
-        if handoff.open() {
-            host.emit(HostEvent::Started { name: name.clone(), epoch: instance.epoch })
-                .await;
-            started.notify_one();
-        }
-    };
+impl InstanceFolder {
+    /// Snapshots the folder from its opening on, until the future is dropped.
+    pub(crate) async fn follow(&self, host: &HostInner, instance: &Instance) {
+        // Snapshots begin before the program has started, because a start may take minutes and
+        // change files.
+        self.opened.notified().await;
+        tokio::join!(
+            self.take_snapshots(host, instance),
+            originals::expect_writes(host, &instance.name, &self.folder)
+        );
+    }
 
-    // Snapshots begin before the program has started, because a start may take minutes and change
-    // files.
-    let take_snapshots = async {
-        if !tree::CAN_PAUSE {
-            return std::future::pending::<()>().await;
+    async fn take_snapshots(&self, host: &HostInner, instance: &Instance) {
+        if !can_snapshot_running(instance) {
+            return std::future::pending().await;
         }
 
-        let mut interval = folder.folder.interval(Duration::ZERO);
+        let mut interval = self.folder.interval(Duration::ZERO);
         loop {
             // As soon as the program has started, we take a snapshot without waiting for the rest
             // of the interval.
             let follows_start = tokio::select! {
                 biased;
-                () = started.notified() => true,
+                () = self.started.notified() => true,
                 _ = timer::pause(interval) => false,
             };
             let occasion = if follows_start {
@@ -483,27 +505,21 @@ pub(crate) async fn follow_folder(
             };
 
             let start_time = Instant::now();
-            let attempt = folder.attempt_and_report(host, instance, occasion).await;
-            interval = folder.folder.interval(start_time.elapsed());
+            let attempt = self.attempt_and_report(host, instance, occasion).await;
+            interval = self.folder.interval(start_time.elapsed());
 
             // A snapshot that only waits for a file to become quiet is tried again once it can be.
             if matches!(attempt, Ok(Attempt::Postponed))
-                && !folder.pace.lock().is_recovering(start_time)
+                && !self.pace.lock().is_recovering(start_time)
             {
-                let quiet_time = folder.pace.lock().quiet_time();
+                let quiet_time = self.pace.lock().quiet_time();
                 interval = quiet_time + quiet_time / 10;
             }
 
             // From here on, changes count as real work: see `snapshot_context`.
             if follows_start {
-                *folder.active_at.lock() = Some(Instant::now());
+                *self.active_at.lock() = Some(Instant::now());
             }
         }
-    };
-
-    tokio::join!(
-        report_start,
-        take_snapshots,
-        originals::expect_writes(host, name, &folder.folder)
-    );
+    }
 }

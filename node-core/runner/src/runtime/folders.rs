@@ -30,6 +30,7 @@ mod replacement;
 mod snapshot_eviction;
 mod snapshots;
 mod staging_backlog;
+mod state;
 mod unsaved;
 
 use std::{
@@ -257,7 +258,21 @@ impl DataFolders {
         exclude: &[String],
         project: Option<&Project>,
     ) -> io::Result<DataOutcome> {
-        // If the agent's disk was mounted only now, `start` was chosen without knowing its data.
+        let owners = if project.is_some() {
+            FileOwners::Containers
+        } else {
+            FileOwners::Node
+        };
+        self.open_as(name, FolderRequest::new(start, exclude, owners), project)
+    }
+
+    fn open_as(
+        &self,
+        name: &Name,
+        request: FolderRequest<'_>,
+        project: Option<&Project>,
+    ) -> io::Result<DataOutcome> {
+        // If the agent's disk was mounted only now, the start was chosen without knowing its data.
         let has_appeared = self.load_if_missing(name)?;
         if has_appeared {
             return Err(io::Error::other("it has appeared since this start was planned"));
@@ -265,13 +280,7 @@ impl DataFolders {
 
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
-        let owners = if project.is_some() {
-            FileOwners::Containers
-        } else {
-            FileOwners::Node
-        };
-        let request = FolderRequest { start, exclude, owners };
-        self.expect_owners(name, owners)?;
+        self.expect_owners(name, request.owners)?;
 
         // A plain program mounts nothing, which is what an empty project says.
         self.select_places(name, &mut folder, request, project.unwrap_or(&Project::default()))?;
@@ -310,6 +319,7 @@ impl DataFolders {
         let open = |catalog: &mut Catalog| {
             catalog.open(self.node, start);
             catalog.exclude = exclude.to_vec();
+            catalog.holds_state = request.holds_state;
         };
         if !old_catalog.has_folder_for(start) {
             self.check_unedited(name)?;
@@ -361,7 +371,7 @@ impl DataFolders {
         request: FolderRequest<'_>,
         commit: impl FnOnce(&mut Catalog),
     ) -> io::Result<()> {
-        let FolderRequest { start, exclude, owners } = request;
+        let FolderRequest { start, exclude, owners, .. } = request;
         let agent_entry = self.agent_entry(name);
         self.check_replaceable(name)?;
 

@@ -1,25 +1,20 @@
-//! Admission of calls to an instance whose state is handed off.
+//! Admission of calls to an instance that has a state or a data folder.
 //!
-//! A *hand-off* moves an agent together with its state: the old instance is suspended and exports
-//! the state, and the next instance restores it. The node decides when that happens; this module
-//! ensures that no call is lost on the way. A call is either handled before the export and
-//! reflected in the exported state, or held back until the agent resumes.
+//! Calls wait until the instance has its data. Before the last export of a state they wait again, so
+//! that each call is either part of that export, or goes to the next instance.
 
-use std::{
-    sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
-    time::Duration,
-};
+use std::sync::atomic::{AtomicU32, Ordering};
 
-use covey_types::agent::{AgentSpec, AgentState, ProjectHealth};
-use parking_lot::{Mutex, RwLock};
+use covey_types::agent::{AgentSpec, AgentState};
+use parking_lot::RwLock;
 use tokio::{
-    sync::{Notify, watch},
+    sync::watch,
     time::{Instant, timeout_at},
 };
 
 use crate::call::LocalCallError;
 
-/// State that an instance starts from; `None` if it starts fresh.
+/// Description of the data that an instance starts from; `None` if the node has provided none.
 type InitialState = Option<AgentState>;
 
 /// What currently happens to incoming calls.
@@ -29,13 +24,13 @@ enum CallIntake {
     Waiting,
     /// Calls are delivered.
     Open,
-    /// The instance is suspended; calls are held back.
+    /// The instance is about to stop; calls are held back.
     Held,
     /// Calls are rejected permanently.
     Closed,
 }
 
-/// Hand-off state of an instance whose agent exports its state.
+/// Hand-off state of an instance whose agent keeps data.
 #[derive(Debug)]
 pub(crate) struct HandOffState {
     intake: watch::Sender<CallIntake>,
@@ -50,21 +45,6 @@ pub(crate) struct HandOffState {
     held: AtomicU32,
     /// Maximum number of calls held back: the capacity of the mailbox.
     max_held: u32,
-    /// Incremented by each suspension and each resumption, so that a slow suspension can notice
-    /// that it has been cancelled meanwhile.
-    suspension: AtomicU64,
-    /// Notified at the end of the last call in progress.
-    pub(crate) idle: Notify,
-    /// Number of messages that were delivered to the agent's mailbox.
-    delivered: AtomicU64,
-    /// Set if the next checkpoint is due even without a further message.
-    has_changed: AtomicBool,
-    /// Number of the latest suspension that has reported its export.
-    reported_suspension: AtomicU64,
-    /// Outcome of the latest export; `None` while no export has ever failed.
-    health: Mutex<Option<ProjectHealth>>,
-    /// How often the running agent is asked to export its state.
-    pub(crate) checkpoint_interval: Duration,
 }
 
 impl HandOffState {
@@ -81,63 +61,7 @@ impl HandOffState {
             is_ready: watch::Sender::new(false),
             held: AtomicU32::new(0),
             max_held: spec.limits.mailbox,
-            suspension: AtomicU64::new(0),
-            idle: Notify::new(),
-            delivered: AtomicU64::new(0),
-            has_changed: AtomicBool::new(false),
-            reported_suspension: AtomicU64::new(0),
-            health: Mutex::default(),
-            checkpoint_interval: Duration::from_millis(spec.handoff.checkpoint_ms),
         })
-    }
-
-    /// Makes the next checkpoint due.
-    pub(crate) fn mark_changed(&self) {
-        self.has_changed.store(true, Ordering::Release);
-    }
-
-    /// Returns `true` if [`Self::mark_changed`] was called since the last call.
-    pub(crate) fn take_changed(&self) -> bool {
-        self.has_changed.swap(false, Ordering::AcqRel)
-    }
-
-    /// Returns the outcome of the latest export; `None` while no export has ever failed.
-    pub(crate) fn health(&self) -> Option<ProjectHealth> {
-        self.health.lock().clone()
-    }
-
-    /// Records the `fault` of an export, or its success. Returns `true` for the first of a series
-    /// of failures.
-    pub(crate) fn record_export(&self, fault: Option<String>) -> bool {
-        let mut health = self.health.lock();
-        let was_failing = matches!(*health, Some(ProjectHealth::Failing(_)));
-
-        match fault {
-            Some(fault) if !was_failing => {
-                *health = Some(ProjectHealth::Failing(fault));
-                true
-            }
-            None if was_failing => {
-                *health = Some(ProjectHealth::Ready);
-                false
-            }
-            Some(_) | None => false,
-        }
-    }
-
-    /// Records that the node has the export of `suspension`.
-    pub(crate) fn mark_reported(&self, suspension: u64) {
-        self.reported_suspension.store(suspension, Ordering::Release);
-    }
-
-    /// Returns `true` if the instance has a state that no suspension has passed to the node.
-    pub(crate) fn needs_last_export(&self) -> bool {
-        let intake = *self.intake.borrow();
-        match intake {
-            CallIntake::Open => true,
-            CallIntake::Held => !self.is_current(self.reported_suspension.load(Ordering::Acquire)),
-            CallIntake::Waiting | CallIntake::Closed => false,
-        }
     }
 
     /// Rejects all further calls.
@@ -179,12 +103,6 @@ impl HandOffState {
     /// instance is already stopping.
     pub(crate) fn open(&self) -> bool {
         self.switch_intake(CallIntake::Waiting, CallIntake::Open)
-    }
-
-    /// Resumes a suspended agent.
-    pub(crate) fn resume(&self) {
-        self.suspension.fetch_add(1, Ordering::AcqRel);
-        self.switch_intake(CallIntake::Held, CallIntake::Open);
     }
 
     /// Changes the intake from `from` to `to`. Returns `false` if it had another value.
@@ -235,42 +153,22 @@ impl HandOffState {
             return None;
         }
 
-        self.delivered.fetch_add(1, Ordering::AcqRel);
         Some(deliver())
     }
 
     /// Returns `true` while calls are delivered.
-    pub(crate) fn is_open(&self) -> bool {
+    fn is_open(&self) -> bool {
         *self.intake.borrow() == CallIntake::Open
     }
 
-    /// Returns the number of messages that the agent has completed. `pending` returns the number
-    /// of messages that are still queued or in progress.
-    pub(crate) fn completed_messages(&self, pending: impl FnOnce() -> u32) -> u64 {
-        // The write lock excludes deliveries while both counters are read.
-        let _delivery_lock = self.delivery.write();
-        self.delivered
-            .load(Ordering::Acquire)
-            .saturating_sub(pending().into())
-    }
-
-    /// Holds back new calls, and returns the number of this suspension. Returns `None` if the
-    /// instance was not admitting calls.
-    pub(crate) fn hold(&self) -> Option<u64> {
-        let suspension = self.suspension.fetch_add(1, Ordering::AcqRel) + 1;
-        if !self.switch_intake(CallIntake::Open, CallIntake::Held) {
-            return None;
-        }
+    /// Holds back new calls. Returns `false` if the instance has not begun to admit any, or has
+    /// ceased to.
+    pub(crate) fn hold(&self) -> bool {
+        self.switch_intake(CallIntake::Open, CallIntake::Held);
 
         // Waits for the deliveries that began before the intake was switched.
         drop(self.delivery.write());
-        Some(suspension)
-    }
-
-    /// Returns `true` if the suspension that [`Self::hold`] numbered `suspension` is still in
-    /// effect.
-    pub(crate) fn is_current(&self, suspension: u64) -> bool {
-        self.suspension.load(Ordering::Acquire) == suspension
+        *self.intake.borrow() == CallIntake::Held
     }
 }
 

@@ -1,4 +1,4 @@
-//! An instance of an agent: its mailbox slots, its counters, and its termination.
+//! An instance of an agent: its backlog, its counters, and its termination.
 //!
 //! An instance is one run of an agent. `Instance` is shared between the host, which delivers calls
 //! and orders stops, and the task that runs the program or the containers. It is the same for all
@@ -7,7 +7,7 @@
 use std::{
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicBool, AtomicU32, Ordering},
+        atomic::{AtomicBool, Ordering},
     },
     time::Duration,
 };
@@ -23,11 +23,13 @@ use tokio::{
 };
 
 use super::{
+    backlog::Backlog,
     exec::InstanceExecs,
     handoff::HandOffState,
     lifecycle::TerminateOrder,
     ports::AssignedPort,
     process::tree::{self, GroupSignal},
+    state::SavedState,
     workload::{ContainerGroup, Workload},
 };
 use crate::{meter::InstanceMeter, node_api::AgentIdentity};
@@ -43,8 +45,12 @@ pub(crate) struct Instance {
     pub(crate) token: Option<u64>,
     pub(crate) limits: AgentLimits,
     pub(crate) meter: InstanceMeter,
-    /// Passes the agent's state on to its next instance; `None` if the agent keeps no state.
+    /// Holds calls back until the instance has its data; `None` if the agent keeps none.
     pub(crate) handoff: Option<HandOffState>,
+    /// Saves the agent's state; `None` if it keeps none.
+    pub(crate) state: Option<Arc<SavedState>>,
+    /// Messages in the mailbox or in progress.
+    pub(crate) backlog: Backlog,
     pub(crate) kind: AgentKind,
     /// See [`AgentSpec::accepts_no_messages`].
     pub(crate) accepts_no_messages: bool,
@@ -76,8 +82,6 @@ pub(crate) struct Instance {
     detaching: AtomicBool,
     /// Orders to the task that runs the instance.
     orders: mpsc::Sender<TerminateOrder>,
-    /// Number of messages in the mailbox or in progress.
-    pending_count: AtomicU32,
     ended: watch::Sender<bool>,
 }
 
@@ -101,6 +105,8 @@ impl Instance {
             limits: spec.limits,
             meter: InstanceMeter::new(),
             handoff: HandOffState::new(spec),
+            state: spec.handoff.state.then(|| Arc::new(SavedState::new())),
+            backlog: Backlog::new(spec.limits.mailbox),
             kind: spec.kind(),
             accepts_no_messages: spec.accepts_no_messages(),
             outlives_node: spec.outlives_node(),
@@ -118,7 +124,6 @@ impl Instance {
             requests_until: Mutex::default(),
             detaching: AtomicBool::new(false),
             orders,
-            pending_count: AtomicU32::new(0),
             ended: watch::Sender::new(false),
         };
 
@@ -162,7 +167,7 @@ impl Instance {
         }
         match self.project() {
             Some(project) => Some(project.health()),
-            None => self.handoff.as_ref()?.health(),
+            None => self.state.as_ref()?.health(),
         }
     }
 
@@ -252,11 +257,6 @@ impl Instance {
         }
     }
 
-    /// Returns the number of messages in the mailbox or in progress.
-    pub(crate) fn pending_messages(&self) -> u32 {
-        self.pending_count.load(Ordering::Acquire)
-    }
-
     /// Waits until the instance has ended.
     pub(crate) async fn ended(&self) {
         let mut ended = self.ended.subscribe();
@@ -266,18 +266,6 @@ impl Instance {
 
     pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.load(Ordering::Acquire)
-    }
-
-    /// Reserves a slot in the mailbox; `None` if the mailbox is full.
-    pub(crate) fn reserve_slot(self: &Arc<Self>) -> Option<MailboxSlot> {
-        let occupied_slots = self.pending_count.fetch_add(1, Ordering::AcqRel);
-        let slot = MailboxSlot { instance: Arc::clone(self) };
-        if occupied_slots >= self.limits.mailbox {
-            // Dropping the slot undoes the increment.
-            return None;
-        }
-
-        Some(slot)
     }
 }
 
@@ -289,21 +277,5 @@ impl Drop for PauseTimer<'_> {
     fn drop(&mut self) {
         let total = self.0.paused_time();
         *self.0.pauses.lock() = (total, None);
-    }
-}
-
-/// Slot in the mailbox of an instance; released on drop.
-#[derive(Debug)]
-pub(crate) struct MailboxSlot {
-    instance: Arc<Instance>,
-}
-
-impl Drop for MailboxSlot {
-    fn drop(&mut self) {
-        let was_last = self.instance.pending_count.fetch_sub(1, Ordering::AcqRel) == 1;
-        // A hand-off waits for the mailbox to run empty before it exports the agent's state.
-        if was_last && let Some(handoff) = &self.instance.handoff {
-            handoff.idle.notify_waiters();
-        }
     }
 }

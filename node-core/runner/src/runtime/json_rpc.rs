@@ -29,15 +29,15 @@ pub(crate) const INITIALIZE: u64 = 0;
 pub(crate) const SNAPSHOT: &str = "covey/snapshot";
 /// Method that restores a state, given in the parameter `state`.
 pub(crate) const RESTORE: &str = "covey/restore";
-
-/// Method that offers a program the state of a duplicate instance, in the parameter `state`. If an
-/// agent has run twice, as in a network partition, the surviving instance can merge the two states.
-pub(crate) const MERGE: &str = "covey/merge";
+/// Method that an incremental program answers at once, with the changes that it has not sent yet.
+pub(crate) const FLUSH: &str = "covey/flush";
 
 /// Notification to a program that its state is restored, or that there is none to restore.
 pub(crate) const READY: &str = "covey/ready";
 /// Notification by which a program reports a change of its state outside of a call.
 pub(crate) const CHANGED: &str = "covey/changed";
+/// Notification by which a program reports that it handles no further notices before its exit.
+pub(crate) const FINISHED: &str = "covey/finished";
 
 /// Parsed line of a program's output.
 #[derive(Debug)]
@@ -56,6 +56,17 @@ pub(crate) enum ProgramMessage {
     Notification { method: String, params: Bytes },
 }
 
+/// Members that any line of an incremental program may have beside its message.
+#[derive(Debug, Default)]
+pub(crate) struct LineContext {
+    /// Changes of the state since the last line, as JSON text; empty if absent.
+    pub(crate) changes: Bytes,
+    /// Id of the call or notice whose handler makes a request.
+    pub(crate) call: Option<u64>,
+    /// `true` if the line is a message that could not be read to its end.
+    pub(crate) is_broken: bool,
+}
+
 /// Members of the JSON object of a message, or of its error. A truncated message yields the members
 /// before the cut. If a member occurs twice, the last one counts.
 #[derive(Default)]
@@ -70,6 +81,8 @@ struct MessageMembers<'a> {
     code: Option<&'a RawValue>,
     message: Option<&'a RawValue>,
     data: Option<&'a RawValue>,
+    changes: Option<&'a RawValue>,
+    call: Option<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
@@ -85,6 +98,8 @@ enum MessageMember {
     Code,
     Message,
     Data,
+    Changes,
+    Call,
     #[serde(other)]
     Other,
 }
@@ -141,6 +156,8 @@ impl<'de> Visitor<'de> for &mut MessageMembers<'de> {
                 MessageMember::Code => self.code = value,
                 MessageMember::Message => self.message = value,
                 MessageMember::Data => self.data = value,
+                MessageMember::Changes => self.changes = value,
+                MessageMember::Call => self.call = value,
                 MessageMember::Other => {}
             }
         }
@@ -165,21 +182,40 @@ struct NotStartedParams {
 /// - integers written as floats, such as `"id": 1.0`
 /// - a byte order mark, and invalid UTF-8
 pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
+    parse_with_context(line).0
+}
+
+/// Like [`parse`], with the members that an incremental program adds.
+pub(crate) fn parse_with_context(line: &OutputLine) -> (ProgramMessage, LineContext) {
     let text = decode(&line.bytes);
     let text = text.trim_start_matches('\u{feff}').trim();
     if !text.starts_with('{') {
-        return ProgramMessage::Log(text.to_owned());
+        return (ProgramMessage::Log(text.to_owned()), LineContext::default());
     }
 
     let mut members = MessageMembers::default();
-    let outcome = members.read(text);
-    if line.is_truncated() {
-        return broken_message(line, text, &members, format!("it has {} bytes", line.length));
-    }
-    if let Err(error) = outcome {
-        return broken_message(line, text, &members, error.to_string());
+    let fault = match members.read(text) {
+        _ if line.is_truncated() => Some(format!("it has {} bytes", line.length)),
+        outcome => outcome.err().map(|error| error.to_string()),
+    };
+    if let Some(reason) = fault {
+        let is_broken = members.id.or(members.method).is_some() || line.is_truncated();
+        let context = LineContext { is_broken, ..LineContext::default() };
+        return (broken_message(line, text, &members, reason), context);
     }
 
+    let message = whole_message(text, &members);
+    // A structured log line may have members of any name.
+    if matches!(message, ProgramMessage::Log(_)) && members.method.is_none() {
+        return (message, LineContext::default());
+    }
+
+    let changes = non_null(members.changes).map(bytes).unwrap_or_default();
+    (message, LineContext { changes, call: members.call.and_then(number), is_broken: false })
+}
+
+/// Interprets a line that is a JSON object.
+fn whole_message(text: &str, members: &MessageMembers<'_>) -> ProgramMessage {
     match (non_null(members.method), non_null(members.id)) {
         (Some(method), Some(id)) => ProgramMessage::Request {
             id: id.get().to_owned(),
@@ -337,6 +373,12 @@ pub(crate) fn finish_notice(mut line: Vec<u8>) -> Vec<u8> {
     line
 }
 
+/// Completes a message from `begin` as a notification that the program acknowledges by `number`.
+pub(crate) fn finish_numbered(mut line: Vec<u8>, number: u64) -> Vec<u8> {
+    line.extend(format!(",\"notice\":{number}").bytes());
+    finish_notice(line)
+}
+
 /// Encodes a call without its id. Idempotency key and trace context are separate members.
 pub(crate) fn begin_call(call: &LocalCall) -> Vec<u8> {
     let mut line = begin(&call.method, &call.params);
@@ -389,19 +431,16 @@ pub(crate) fn initialize(
     node: &str,
     keeps_state: bool,
 ) -> Vec<u8> {
-    let epoch = epoch.0.to_string();
-    let params = match token {
-        None => json!({ "name": name, "epoch": epoch, "node": node, "keeps_state": keeps_state }),
-        Some(token) => {
-            json!({
-                "name": name,
-                "epoch": epoch,
-                "node": node,
-                "keeps_state": keeps_state,
-                "token": token.to_string(),
-            })
-        }
-    };
+    let mut params = json!({
+        "name": name,
+        "epoch": epoch.0.to_string(),
+        "node": node,
+        "keeps_state": keeps_state,
+        "incremental": true,
+    });
+    if let Some((params, token)) = params.as_object_mut().zip(token) {
+        params.insert("token".to_owned(), token.to_string().into());
+    }
 
     finish(begin("initialize", params.to_string().as_bytes()), INITIALIZE)
 }

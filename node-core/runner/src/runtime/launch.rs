@@ -1,8 +1,8 @@
 //! Runs each instance with the runtime that fits it: a program, containers, or an *endpoint* (an
 //! existing server that Covey only monitors and forwards requests to).
 //!
-//! The host calls `start_programs` once, and then `run_process` or `follow_endpoint` for each
-//! instance that is not built in. A stack's containers can outlive their instance, for example
+//! The host calls `start_programs` once, and then `run_builtin`, `run_process` or
+//! `follow_endpoint` for each instance. A stack's containers can outlive their instance, for example
 //! while the node restarts. The instance then *detaches* from them, and the next instance may
 //! *attach* to them.
 
@@ -15,6 +15,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::{
     agent::{EndpointServer, RunningAgent},
+    builtin::Builtins,
     container::{cleanup, detached, places::check_no_container, project, proxy::ProxyContainer},
     ended_instances::EndedInstances,
     folders::ProxySource,
@@ -139,16 +140,44 @@ pub(crate) async fn run_process(
         }
     }
 
-    // A node that is shutting down skips the last snapshot. The folder stays open, and is
-    // snapshotted at the next start of the node.
     if let Some(folder) = &agent.folder
-        && !host.is_closed()
         && !has_containers()
     {
         folder.close(host, instance, &reason).await;
     }
 
     (reason, was_handling)
+}
+
+/// Runs a built-in agent until it ends, between the opening and the last snapshot of its state, if
+/// it keeps one. Calls `started` once it accepts calls.
+pub(crate) async fn run_builtin(
+    host: &HostInner,
+    agent: &RunningAgent,
+    builtin: &Builtins,
+    orders: &mut mpsc::Receiver<TerminateOrder>,
+    started: impl FnOnce() + Send,
+) -> ExitReason {
+    let instance = &agent.instance;
+    let open_log = || host.logs.open(&instance.name);
+
+    // These futures are boxed, because built-in agents come in thousands, and few keep a state.
+    if let Some(folder) = &agent.folder {
+        let (log, no_obstacle) = (open_log(), Box::pin(async { None }));
+        if let Err(reason) =
+            Box::pin(folder.prepare(host, instance, &log, orders, no_obstacle)).await
+        {
+            return reason;
+        }
+    }
+
+    started();
+    let reason = builtin.run_to_end(orders, open_log).await;
+
+    if let Some(folder) = &agent.folder {
+        Box::pin(folder.close(host, instance, &reason)).await;
+    }
+    reason
 }
 
 /// Stops any containers that the instance cannot take over, and prepares the data folder.
@@ -180,7 +209,9 @@ async fn prepare(
     }
 
     let arrival_check = Box::pin(preflight::check_arrival(&host.programs, context));
-    folder.prepare(host, context, orders, arrival_check).await?;
+    folder
+        .prepare(host, context.instance, context.log, orders, arrival_check)
+        .await?;
     Ok(None)
 }
 

@@ -9,6 +9,9 @@
 //! Each message from a caller occupies a *slot* until it is done, which limits how many can pile
 //! up. The host's own requests, such as exporting the program's state, need no slot.
 
+mod causes;
+mod notices;
+
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
@@ -26,9 +29,12 @@ use tokio::{
     time::{sleep_until, timeout_at},
 };
 
+pub(crate) use self::notices::Ending;
+use self::{causes::InnerCalls, notices::Notice};
 use super::{
-    instance::{Instance, MailboxSlot},
+    backlog::{Backlog, MailboxSlot, SlotKind},
     json_rpc,
+    state::{ExportKind, KeyedCall, SavedState},
 };
 use crate::call::{LocalCall, LocalCallError};
 
@@ -41,9 +47,6 @@ pub(crate) struct PendingAnswer {
     rank: MessageRank,
     mailbox: Mailbox,
 }
-
-/// Pending response to a request of the host, such as the offer of a state to merge.
-pub(crate) type PendingMerge = oneshot::Receiver<Result<Bytes, LocalCallError>>;
 
 /// Queue between callers and a program; cheap to clone.
 #[derive(Clone, Debug)]
@@ -64,9 +67,18 @@ struct MailboxState {
     /// Id of the latest request that was sent to the program.
     last_id: u64,
     /// Calls in progress by id, and thus the oldest first.
-    in_progress: BTreeMap<u64, MailboxWaiter>,
+    in_progress: BTreeMap<u64, Box<MailboxWaiter>>,
     unmatched: UnmatchedAnswers,
-    /// Set once the mailbox is closed and no call is in progress.
+    /// State of the agent; `None` if it keeps none.
+    saved: Option<Arc<SavedState>>,
+    /// `true` if the program sends the changes of its state, and acknowledges notices.
+    is_incremental: bool,
+    /// Notices that the program has got and not acknowledged, by their ids.
+    notices: BTreeMap<u64, Notice>,
+    /// Notices that were still queued when the mailbox closed.
+    unsent_notices: Vec<Notice>,
+    has_finished_notices: bool,
+    /// Set once the mailbox is closed and no message is in progress.
     is_drained: watch::Sender<bool>,
     /// Time at which the current oldest call in progress became the oldest.
     oldest_since: Instant,
@@ -84,9 +96,9 @@ pub(crate) struct InputLine {
 #[derive(Debug)]
 enum QueuedMessage {
     /// Encoded request, which still lacks its id and line end, and the caller that waits for it.
-    Call(Vec<u8>, MailboxWaiter),
-    /// Notification, which expects no response and is ready to be written.
-    Notice(InputLine),
+    Call(Vec<u8>, Box<MailboxWaiter>),
+    /// Notification, which expects no response.
+    Notice(Box<Notice>),
 }
 
 /// Responses without a usable id, which we match to their calls by elimination.
@@ -109,6 +121,25 @@ struct MailboxWaiter {
     /// Set when the program begins the call.
     begun: Option<watch::Sender<bool>>,
     trace: Option<TraceContext>,
+    keyed: Option<KeyedCall>,
+    inner_calls: InnerCalls,
+    /// `true` for the host's request for the whole state.
+    is_export: bool,
+}
+
+impl MailboxWaiter {
+    /// Creates the waiter for a request of the host.
+    fn new(reply: oneshot::Sender<Result<Bytes, LocalCallError>>) -> Self {
+        Self {
+            reply,
+            slot: None,
+            begun: None,
+            trace: None,
+            keyed: None,
+            inner_calls: InnerCalls::new(),
+            is_export: false,
+        }
+    }
 }
 
 /// Additional capacity of the channel for lines that take no mailbox slot: requests of the host,
@@ -129,8 +160,9 @@ impl Drop for PendingAnswer {
 }
 
 impl Mailbox {
-    pub(crate) fn new(limits: &AgentLimits) -> Self {
-        let capacity = usize::try_from(limits.mailbox).unwrap_or(usize::MAX / 2);
+    pub(crate) fn new(limits: &AgentLimits, saved: Option<Arc<SavedState>>) -> Self {
+        let slots = limits.mailbox.saturating_add(Backlog::MAX_NOTICES);
+        let capacity = usize::try_from(slots).unwrap_or(usize::MAX / 2);
         let (lines, receiver) = mpsc::channel(capacity.saturating_add(EXTRA_LINE_CAPACITY));
 
         Self(Arc::new(Mutex::new(MailboxState {
@@ -142,6 +174,11 @@ impl Mailbox {
             last_id: json_rpc::INITIALIZE,
             in_progress: BTreeMap::new(),
             unmatched: UnmatchedAnswers::default(),
+            saved,
+            is_incremental: false,
+            notices: BTreeMap::new(),
+            unsent_notices: Vec::new(),
+            has_finished_notices: false,
             is_drained: watch::Sender::new(false),
             oldest_since: Instant::now(),
         })))
@@ -150,36 +187,25 @@ impl Mailbox {
     /// Queues a call behind earlier calls of the same priority.
     pub(crate) fn enqueue(
         &self,
-        instance: &Arc<Instance>,
+        backlog: &Backlog,
         call: &LocalCall,
     ) -> Result<PendingAnswer, LocalCallError> {
+        let slot = backlog
+            .reserve(SlotKind::Message, call.params.len())
+            .ok_or(LocalCallError::Busy)?;
         let line = json_rpc::begin_call(call);
-        let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
 
         let (reply, result) = oneshot::channel();
-        let waiter = MailboxWaiter {
-            reply,
+        let waiter = Box::new(MailboxWaiter {
             slot: Some(slot),
             begun: call.start_signal.clone(),
             trace: call.trace,
-        };
+            keyed: KeyedCall::of(call),
+            ..MailboxWaiter::new(reply)
+        });
         let rank = self.queue(call.priority, QueuedMessage::Call(line, waiter))?;
 
         Ok(PendingAnswer { result, rank, mailbox: self.clone() })
-    }
-
-    /// Queues a notification behind earlier messages of the same priority.
-    pub(crate) fn notify(
-        &self,
-        instance: &Arc<Instance>,
-        call: &LocalCall,
-    ) -> Result<(), LocalCallError> {
-        let bytes = json_rpc::finish_notice(json_rpc::begin_call(call));
-        let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
-
-        let notice = QueuedMessage::Notice(InputLine { bytes, slot: Some(slot) });
-        self.queue(call.priority, notice)?;
-        Ok(())
     }
 
     /// Waits for the response to a delivered call. If the call has a `start_signal`, its deadline
@@ -217,17 +243,25 @@ impl Mailbox {
             .unwrap_or(Err(LocalCallError::Crashed))
     }
 
-    /// Requests the state of the program. `is_final` tells it that a move or a stop follows.
-    pub(crate) async fn snapshot(&self, is_final: bool) -> Result<AgentState, String> {
-        let params = if is_final { r#"{"final":true}"# } else { "" };
-        let state = self.request(json_rpc::SNAPSHOT, params.as_bytes()).await?;
-        Ok(Vec::from(state).into())
+    /// Asks the program for its whole state, which replaces the host's copy.
+    pub(crate) async fn export(&self, kind: ExportKind) -> Result<(), LocalCallError> {
+        let params = if kind == ExportKind::Final {
+            r#"{"final":true}"#
+        } else {
+            ""
+        };
+        self.request(json_rpc::SNAPSHOT, params.as_bytes()).await
+    }
+
+    /// Waits until an incremental program has sent all changes that it has made so far.
+    pub(crate) async fn flush(&self) -> Result<(), LocalCallError> {
+        self.request(json_rpc::FLUSH, &[]).await
     }
 
     /// Restores a state in the program.
-    pub(crate) async fn restore(&self, state: &AgentState) -> Result<(), String> {
+    pub(crate) async fn restore(&self, state: &AgentState) -> Result<(), LocalCallError> {
         let params = [br#"{"state":"#, &*state.0, b"}"].concat();
-        self.request(json_rpc::RESTORE, &params).await.map(drop)
+        self.request(json_rpc::RESTORE, &params).await
     }
 
     /// Tells the program that its state is in place. No call may have been admitted yet.
@@ -235,39 +269,25 @@ impl Mailbox {
         self.send_line(json_rpc::finish_notice(json_rpc::begin(json_rpc::READY, &[])));
     }
 
-    /// Offers the program the state of a duplicate instance of its agent, to merge with its own.
-    pub(crate) fn merge(&self, state: &AgentState) -> Result<PendingMerge, LocalCallError> {
-        let params = [br#"{"state":"#, &*state.0, b"}"].concat();
-        self.enqueue_priority(json_rpc::MERGE, &params)
-    }
+    /// Sends a request of the host with high priority, and waits for the response. The request needs
+    /// no deadline of its own, because the program's timeout for a message applies to it.
+    async fn request(&self, method: &str, params: &[u8]) -> Result<(), LocalCallError> {
+        let (reply, response) = oneshot::channel();
+        let is_export = method == json_rpc::SNAPSHOT;
+        let waiter = Box::new(MailboxWaiter { is_export, ..MailboxWaiter::new(reply) });
+        self.queue(
+            TaskPriority::High,
+            QueuedMessage::Call(json_rpc::begin(method, params), waiter),
+        )?;
 
-    /// Sends a request of the host, and waits for the response. The request needs no deadline of
-    /// its own, because the program's timeout for a message applies to it.
-    async fn request(&self, method: &str, params: &[u8]) -> Result<Bytes, String> {
-        let response = self
-            .enqueue_priority(method, params)
-            .map_err(|error| error.to_string())?;
         match response.await {
             // The parser reports the limit of a call, but a state has a higher one.
             Ok(Err(LocalCallError::TooBig { size, .. })) => {
-                Err(LocalCallError::TooBig { size, max: AgentState::MAX_LEN }.to_string())
+                Err(LocalCallError::TooBig { size, max: AgentState::MAX_LEN })
             }
-            Ok(result) => result.map_err(|error| error.to_string()),
-            Err(_ended) => Err(LocalCallError::Crashed.to_string()),
+            Ok(result) => result.map(drop),
+            Err(_ended) => Err(LocalCallError::Crashed),
         }
-    }
-
-    /// Queues a request of the host with high priority.
-    fn enqueue_priority(
-        &self,
-        method: &str,
-        params: &[u8],
-    ) -> Result<PendingMerge, LocalCallError> {
-        let (reply, response) = oneshot::channel();
-        let waiter = MailboxWaiter { reply, slot: None, begun: None, trace: None };
-        let request = QueuedMessage::Call(json_rpc::begin(method, params), waiter);
-        self.queue(TaskPriority::High, request)?;
-        Ok(response)
     }
 
     /// Adds a message to the queue, and sends it at once if the program can take it.
@@ -331,11 +351,28 @@ impl Mailbox {
     /// Completes the call `id` with `result`, and sends the next queued messages to the program.
     fn deliver(&self, id: u64, result: Result<Bytes, LocalCallError>) {
         let mut state = self.0.lock();
+        if state.acknowledge(id) {
+            return;
+        }
+
         state.unmatched.calls.remove(&id);
         let oldest = state.in_progress.first_key_value().map(|(id, _)| *id);
-        let Some(MailboxWaiter { reply, slot, .. }) = state.in_progress.remove(&id) else {
+        let Some(mut waiter) = state.in_progress.remove(&id) else {
             return;
         };
+
+        let size = match &result {
+            Ok(response) => response.len(),
+            Err(error) => error.size(),
+        };
+        // The size limit applies only to callers, recognized by their slot. The host's own requests
+        // are exempt, because an exported state may be larger.
+        let result = if waiter.slot.is_some() && size > LocalCall::MAX_SIZE {
+            Err(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE })
+        } else {
+            result
+        };
+        let result = state.record_answer(id, &mut waiter, result);
 
         if oldest == Some(id) {
             state.oldest_since = Instant::now();
@@ -345,22 +382,10 @@ impl Mailbox {
         state.check_drained();
         drop(state);
 
-        let size = match &result {
-            Ok(response) => response.len(),
-            Err(error) => error.size(),
-        };
-        // The size limit applies only to callers, recognized by their slot. The host's own requests
-        // are exempt, because an exported state may be larger.
-        let result = if slot.is_some() && size > LocalCall::MAX_SIZE {
-            Err(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE })
-        } else {
-            result
-        };
-
         // The slot is released first, so that it is free for the caller's next call.
-        drop(slot);
+        waiter.slot = None;
         // The caller may have stopped waiting.
-        let _ = reply.send(result);
+        let _ = waiter.reply.send(result);
     }
 
     /// Takes the receiving end of the lines to the program; succeeds once.
@@ -382,6 +407,20 @@ impl Mailbox {
         state.methods = methods;
     }
 
+    /// Records that the program sends the changes of its state, and acknowledges notices.
+    pub(crate) fn mark_incremental(&self) {
+        self.0.lock().is_incremental = true;
+    }
+
+    pub(crate) fn is_incremental(&self) -> bool {
+        self.0.lock().is_incremental
+    }
+
+    /// Returns `true` if the program has reported the end of its work.
+    pub(crate) fn has_finished_notices(&self) -> bool {
+        self.0.lock().has_finished_notices
+    }
+
     /// Returns the methods that the program has described.
     pub(crate) fn methods(&self) -> Vec<MethodDescription> {
         self.0.lock().methods.clone()
@@ -399,32 +438,30 @@ impl Mailbox {
         state.send_queued();
     }
 
-    /// Rejects further messages. Queued notifications are still delivered, and calls in progress
-    /// complete; queued calls fail with [`LocalCallError::Stopping`] and can be sent elsewhere.
+    /// Rejects further messages. Calls in progress complete; queued calls fail with
+    /// [`LocalCallError::Stopping`] and can be sent elsewhere. Queued notices are still delivered,
+    /// unless the agent's state can take them to the next instance.
     pub(crate) fn close(&self) {
         let mut state = self.0.lock();
         let Some(lines) = state.lines.take() else { return };
-        let is_open = state.open;
-        let queued_messages = state.queue.drain();
-        state.check_drained();
-        drop(state);
 
-        for message in queued_messages {
+        for message in state.queue.drain() {
             match message {
-                QueuedMessage::Notice(line) if is_open => {
+                QueuedMessage::Notice(notice) if state.open && state.saved.is_none() => {
                     // A notification is lost if the program no longer reads its input.
-                    let _ = lines.try_send(line);
+                    let _ = lines.try_send(state.begin_notice(*notice));
                 }
-                QueuedMessage::Notice(_) => {}
-                QueuedMessage::Call(_, MailboxWaiter { reply, .. }) => {
+                QueuedMessage::Notice(notice) => state.unsent_notices.push(*notice),
+                QueuedMessage::Call(_, waiter) => {
                     // The caller may have stopped waiting.
-                    let _ = reply.send(Err(LocalCallError::Stopping));
+                    let _ = waiter.reply.send(Err(LocalCallError::Stopping));
                 }
             }
         }
+        state.check_drained();
     }
 
-    /// Waits until the mailbox is closed, and the program has answered all calls in progress.
+    /// Waits until the mailbox is closed, and the program has finished its messages.
     pub(crate) async fn drained(&self) {
         let mut is_drained = self.0.lock().is_drained.subscribe();
         // Cannot fail: the sender lives as long as `self`.
@@ -493,7 +530,8 @@ impl UnmatchedAnswers {
 
 impl MailboxState {
     fn check_drained(&self) {
-        if self.lines.is_none() && self.in_progress.is_empty() {
+        let has_notices = !self.notices.is_empty() && !self.has_finished_notices;
+        if self.lines.is_none() && self.in_progress.is_empty() && !has_notices {
             self.is_drained.send_replace(true);
         }
     }
@@ -503,13 +541,13 @@ impl MailboxState {
         if !self.open {
             return;
         }
-        let Some(lines) = &self.lines else { return };
+        let Some(lines) = self.lines.clone() else { return };
 
         while lines.capacity() > 0
             && let Some(message) = self.queue.begin()
         {
             let line = match message {
-                QueuedMessage::Notice(line) => line,
+                QueuedMessage::Notice(notice) => self.begin_notice(*notice),
                 QueuedMessage::Call(line, waiter) => {
                     if let Some(begun) = &waiter.begun {
                         begun.send_replace(true);

@@ -382,6 +382,8 @@ fn api_error(error: LocalCallError) -> NodeApiError {
         | LocalCallError::Busy
         | LocalCallError::Stopping
         | LocalCallError::Crashed
+        | LocalCallError::KeyReused
+        | LocalCallError::Unfinished
         | LocalCallError::TimedOut
         | LocalCallError::NotJson => failure(&error.to_string()),
     }
@@ -406,7 +408,7 @@ mod tests {
     async fn request_to_a_stopping_server_may_be_repeated() {
         let program = Program { stdio: Stdio::Mcp, ..Program::default() };
         let spec = AgentSpec::new(Name::new("tools").unwrap(), Runtime::Program(program));
-        let server = Arc::new(McpServer::on_stdio(&spec, Mailbox::new(&spec.limits)));
+        let server = Arc::new(McpServer::on_stdio(&spec, Mailbox::new(&spec.limits, None)));
         let (instance, _orders) = Instance::new(&spec, Epoch(1), None);
         let (mut client, stream) = duplex(1 << 10);
         let request = "{\"jsonrpc\":\"2.0\",\"method\":\"tools/call\",\"id\":1}\n";

@@ -22,6 +22,7 @@ pub(crate) mod job;
 mod node_requests;
 mod pipes;
 mod python_library;
+mod request_keys;
 pub(crate) mod run;
 #[cfg_attr(windows, path = "program/windows/terminal.rs")]
 mod terminal;

@@ -13,9 +13,19 @@ use covey_types::{
 };
 use tokio::time::timeout;
 
-use crate::support::{Echo, WAIT_TIMEOUT, World, config, name, program};
+use crate::support::{Echo, Requests, WAIT_TIMEOUT, World, config, name, program};
 
-const STANDBY: NodeId = NodeId([2; 32]);
+pub(crate) const STANDBY: NodeId = NodeId([2; 32]);
+
+/// Host whose commits go to a second one.
+pub(crate) struct HostPair {
+    pub(crate) primary: World,
+    pub(crate) standby: World,
+    /// Store of the standby.
+    pub(crate) store: ContentStore,
+    /// Requests of the primary's agents.
+    pub(crate) requests: Requests,
+}
 
 #[tokio::test]
 async fn acknowledged_commit_survives_a_restart_of_the_standby() {
@@ -89,23 +99,32 @@ async fn full_standby_acknowledges_nothing_until_it_has_room() {
     assert_eq!(stored_size(&standby, &store), 3);
 }
 
+impl HostPair {
+    pub(crate) fn new() -> Self {
+        let primary_folder = tempfile::tempdir().unwrap();
+        let primary_config = config(primary_folder.path().join("agents"));
+
+        let folder = tempfile::tempdir().unwrap();
+        let standby_config = config(folder.path().join("agents"));
+        let store = standby_config.content.clone();
+        let stores = Some((primary_config.content.clone(), store.clone()));
+        let agent_api = Arc::new(Echo { stores, ..Echo::default() });
+        let standby =
+            World::start(HostConfig { node: STANDBY, agent_api, ..standby_config }, folder);
+
+        let requests = Requests::default();
+        let standby_host = Some(standby.host.clone());
+        let agent_api =
+            Arc::new(Echo { standby: standby_host, stores: None, requests: Arc::clone(&requests) });
+        let primary = World::start(HostConfig { agent_api, ..primary_config }, primary_folder);
+
+        Self { primary, standby, store, requests }
+    }
+}
+
 /// Returns the primary of a running agent, its standby, and the store of the standby.
 async fn pair_in_sync() -> (World, World, ContentStore) {
-    let primary_folder = tempfile::tempdir().unwrap();
-    let primary_config = config(primary_folder.path().join("agents"));
-
-    let folder = tempfile::tempdir().unwrap();
-    let standby_config = config(folder.path().join("agents"));
-    let store = standby_config.content.clone();
-    let stores = Some((primary_config.content.clone(), store.clone()));
-    let agent_api = Arc::new(Echo { standby: None, stores });
-    let (host, events) = Host::start(HostConfig { node: STANDBY, agent_api, ..standby_config });
-    let standby = World { host, events, folder };
-
-    let agent_api = Arc::new(Echo { standby: Some(standby.host.clone()), stores: None });
-    let (host, events) = Host::start(HostConfig { agent_api, ..primary_config });
-    let mut primary = World { host, events, folder: primary_folder };
-
+    let HostPair { mut primary, standby, store, .. } = HostPair::new();
     let mut spec = program("db", &["sleep", "1000"], &[]);
     let Runtime::Program(program) = &mut spec.runtime else {
         panic!()

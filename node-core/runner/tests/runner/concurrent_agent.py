@@ -38,8 +38,11 @@ for line in sys.stdin:
     elif method == "set":
         state = params
         send(id=ident, result=None)
+    elif method == "covey/restore":
+        state = params["state"]
+        send(id=ident, result=None)
     elif method == "covey/ready":
-        state = "ready"
+        state = state or "ready"
     elif method == "covey/snapshot" and params:
         send(id=ident, result=[state, params])
     elif method == "covey/snapshot" and state == "broken":

@@ -521,9 +521,7 @@ fn computer(node: u8, content: &ContentStore) -> World {
     let node = NodeId([node; 32]);
     let data_dir = folder.path().join("data");
     let config = config(folder.path().join("agents"));
-    let (host, events) =
-        Host::start(HostConfig { content: content.clone(), node, data_dir, ..config });
-    World { host, events, folder }
+    World::start(HostConfig { content: content.clone(), node, data_dir, ..config }, folder)
 }
 
 /// Runs an instance until it has counted `lines`, and returns the start of its successor.

@@ -7,16 +7,14 @@ use covey_types::{
 };
 
 use crate::{
-    handoff::{start_with_state, wait_for_suspension},
+    state::{restart, start_with_state},
     support::{WAIT_TIMEOUT, World, name},
 };
 
 #[tokio::test]
 async fn python_example_greets_counts_and_crashes() {
     let mut world = World::new();
-    let mut spec = example("python");
-    // A checkpoint would arrive among the events that this test waits for.
-    spec.handoff.checkpoint_ms = 3_600_000;
+    let spec = example("python");
     start_with_state(&mut world, spec, None).await;
 
     assert_eq!(world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await, "Hello, Ada!");
@@ -46,22 +44,18 @@ async fn python_example_continues_in_another_instance() {
         .call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#)
         .await;
     world.host.suspend_agent(&name("greeter"), Epoch(1));
-    let exported_state = wait_for_suspension(&mut world).await.unwrap();
-    world.stop("greeter", WAIT_TIMEOUT);
     world.exit().await;
 
-    let mut next_world = World::new();
-    start_with_state(&mut next_world, spec, Some(exported_state)).await;
+    restart(&mut world, spec).await;
 
-    let greeting = next_world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await;
+    let greeting = world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await;
     assert_eq!(greeting, "Hello again, Ada! That makes 2.");
     assert_eq!(
-        next_world.call_json("greeter", "top", r#"{"limit": 1}"#).await,
+        world.call_json("greeter", "top", r#"{"limit": 1}"#).await,
         serde_json::json!([["a", 2]])
     );
 }
 
-/// An agent that lacks the methods for its state fails to suspend, and keeps running on its node.
 #[tokio::test]
 async fn shell_example_answers_and_stops_gracefully() {
     let mut world = World::new();

@@ -16,9 +16,6 @@ mod examples;
 mod exclusive;
 #[cfg(test)]
 #[cfg(unix)]
-mod handoff;
-#[cfg(test)]
-#[cfg(unix)]
 mod hosted_api;
 #[cfg(test)]
 #[cfg(unix)]
@@ -35,5 +32,8 @@ mod program;
 #[cfg(test)]
 #[cfg(unix)]
 mod protocol;
+#[cfg(test)]
+#[cfg(unix)]
+mod state;
 #[cfg(test)]
 mod support;

@@ -1,14 +1,14 @@
-//! The parts of the protocol that libraries use: announcements, many requests, and checkpoints.
+//! The parts of the protocol that libraries use: announcements, many requests, and exports.
 
-use covey_runner::{HostEvent, LocalCallError};
+use covey_runner::LocalCallError;
 use covey_types::{
-    agent::{AgentSpec, ExitReason, Handoff, MethodDescription, ProjectHealth, Runtime},
+    agent::{AgentSpec, ExitReason, MethodDescription, ProjectHealth, Runtime},
     secret::SecretName,
 };
 use serde_json::json;
 
 use crate::{
-    handoff::start_with_state,
+    state::{start_with_state, stateful},
     support::{WAIT_TIMEOUT, World, call, eventually, name, program},
 };
 
@@ -61,11 +61,12 @@ async fn agent_learns_when_its_state_begins_and_ends() {
 
     world.stop("shop", WAIT_TIMEOUT);
 
-    assert_eq!(next_snapshot(&mut world).await, r#"["ready", {"final": true}]"#);
+    world.exit().await;
+    assert_eq!(saved(&world), r#"["ready", {"final": true}]"#);
 }
 
 #[tokio::test]
-async fn busy_agent_is_checkpointed_after_a_call_and_after_its_own_change() {
+async fn busy_agent_is_saved_after_a_call_and_after_its_own_change() {
     let mut world = World::new();
     start_with_state(&mut world, stateful_shop(), None).await;
     let host = world.host.clone();
@@ -74,24 +75,25 @@ async fn busy_agent_is_checkpointed_after_a_call_and_after_its_own_change() {
 
     world.call_json("shop", "set", "1").await;
 
-    assert_eq!(next_snapshot(&mut world).await, "1");
-    assert_eq!(next_snapshot(&mut world).await, "2");
+    assert!(["1", "2"].contains(&saved(&world).as_str()));
+    eventually("its own change is saved", || saved(&world) == "2").await;
     assert_eq!(world.call_json("shop", "about", "").await, json!([true, "1"]));
 }
 
 #[tokio::test]
-async fn failing_snapshot_is_reported_until_one_succeeds() {
+async fn failing_snapshot_fails_its_call_until_one_succeeds() {
     let mut world = World::new();
     start_with_state(&mut world, stateful_shop(), None).await;
 
-    world.call_json("shop", "set", r#""broken""#).await;
+    let error = world.call("shop", "set", r#""broken""#).await.unwrap_err();
 
-    let fault = "its state cannot be saved: the agent answered with error 1: a set is no JSON";
+    assert!(error.to_string().ends_with("state cannot be saved: a set is no JSON"), "{error}");
+    let fault = "its state cannot be saved: a set is no JSON";
     eventually("the failure is logged", || world.log("shop").contains(&fault.to_owned())).await;
     assert_eq!(world.host.project_health()[0].health, ProjectHealth::Failing(fault.to_owned()));
 
     world.call_json("shop", "set", "7").await;
-    assert_eq!(next_snapshot(&mut world).await, "7");
+    assert_eq!(saved(&world), "7");
     assert_eq!(world.host.project_health()[0].health, ProjectHealth::Ready);
 }
 
@@ -119,13 +121,18 @@ fn shop(mode: &str) -> AgentSpec {
 }
 
 fn stateful_shop() -> AgentSpec {
-    AgentSpec { handoff: Handoff { state: true, checkpoint_ms: 100 }, ..shop("announcing") }
+    stateful(shop("announcing"))
 }
 
-async fn next_snapshot(world: &mut World) -> String {
-    let event = world.event().await;
-    let HostEvent::Snapshot { state, .. } = event else {
-        panic!("{event:?}")
-    };
-    String::from_utf8(state.0.to_vec()).unwrap()
+/// Returns the state that the disk has for the agent; empty if none.
+fn saved(world: &World) -> String {
+    let tree = world
+        .host
+        .catalog(&name("shop"))
+        .folder_snapshot()
+        .unwrap()
+        .files
+        .content;
+    let state = covey_runner::read_state(&world.content, tree).unwrap();
+    String::from_utf8(state.map_or_default(|state| state.0.to_vec())).unwrap()
 }

@@ -2,7 +2,7 @@
 
 use std::{
     path::PathBuf,
-    sync::Arc,
+    sync::{Arc, Mutex},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
@@ -34,14 +34,20 @@ pub(crate) const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct World {
     pub(crate) host: Host,
     pub(crate) events: mpsc::Receiver<HostEvent>,
+    pub(crate) content: ContentStore,
     pub(crate) folder: tempfile::TempDir,
 }
 
 impl World {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let (host, events) = Host::start(config(folder.path().join("agents")));
-        Self { host, events, folder }
+        Self::start(config(folder.path().join("agents")), folder)
+    }
+
+    pub(crate) fn start(config: HostConfig, folder: tempfile::TempDir) -> Self {
+        let content = config.content.clone();
+        let (host, events) = Host::start(config);
+        Self { host, events, content, folder }
     }
 
     pub(crate) fn agents_folder(&self) -> PathBuf {
@@ -59,14 +65,14 @@ impl World {
         timeout(WAIT_TIMEOUT, self.events.recv()).await.unwrap().unwrap()
     }
 
+    /// Waits for the end of an instance. Only events about its data may come first.
     pub(crate) async fn exit(&mut self) -> AgentExit {
-        match self.event().await {
-            HostEvent::Exited { exit, .. } => exit,
-            event @ (HostEvent::Started { .. }
-            | HostEvent::Warm { .. }
-            | HostEvent::Suspended { .. }
-            | HostEvent::Snapshot { .. }
-            | HostEvent::Data { .. }) => panic!("{event:?}"),
+        loop {
+            match self.event().await {
+                HostEvent::Exited { exit, .. } => return exit,
+                HostEvent::Warm { .. } | HostEvent::Suspended { .. } | HostEvent::Data { .. } => {}
+                event @ HostEvent::Started { .. } => panic!("{event:?}"),
+            }
         }
     }
 
@@ -142,7 +148,11 @@ pub(crate) struct Echo {
     pub(crate) standby: Option<Host>,
     /// Source and target of fetches. Without them, every snapshot is taken to be here.
     pub(crate) stores: Option<(ContentStore, ContentStore)>,
+    pub(crate) requests: Requests,
 }
+
+/// Methods and parameters of the requests that agents have made.
+pub(crate) type Requests = Arc<Mutex<Vec<(String, String)>>>;
 
 impl NodeApi for Echo {
     fn request(
@@ -152,11 +162,14 @@ impl NodeApi for Echo {
         params: Bytes,
         _: Option<TraceContext>,
     ) -> BoxFuture<'_, NodeApiResult> {
+        let params = String::from_utf8(params.to_vec()).unwrap();
+        self.requests
+            .lock()
+            .unwrap()
+            .push((method.to_owned(), params.clone()));
+
         let result = match method {
-            "echo" => {
-                let params = String::from_utf8(params.to_vec()).unwrap();
-                Ok(format!(r#"["{}",{params}]"#, agent.name).into())
-            }
+            "echo" => Ok(format!(r#"["{}",{params}]"#, agent.name).into()),
             _ => Err(NodeApiError::unknown(method)),
         };
         Box::pin(async move { result })

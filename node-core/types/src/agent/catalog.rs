@@ -108,6 +108,10 @@ pub struct Catalog {
     /// Result of [`Self::assess_losses`], which is recorded in the next snapshot.
     #[serde(default)]
     attrition: Option<Attrition>,
+    /// `true` if the folder holds an agent's state. While such a folder is open, its snapshot is
+    /// the only copy: commits go to the content store, and the files are written at the end.
+    #[serde(default)]
+    pub holds_state: bool,
 }
 
 /// Copies of an agent's data on other members, which may be offline by now.

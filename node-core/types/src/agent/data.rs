@@ -58,6 +58,15 @@ impl DataFolder {
     /// Maximum number of `exclude` patterns. The number is limited because every pattern is matched
     /// against every file.
     pub(super) const MAX_PATTERNS: u64 = 64;
+    /// Settings of the data set that holds an agent's state. It is always synchronous.
+    pub(super) const STATE: Self = Self {
+        copy_every_s: 5,
+        exclude: Vec::new(),
+        takeover_after_s: 30,
+        max_loss_s: 60,
+        unattended: false,
+        synchronous: true,
+    };
 
     /// Returns how long the agent's node must be silent before another node takes over. With
     /// synchronous replication a takeover loses nothing, so waiting has no use.
@@ -91,14 +100,7 @@ impl DataFolder {
 
 impl Default for DataFolder {
     fn default() -> Self {
-        Self {
-            copy_every_s: 5,
-            exclude: Vec::new(),
-            takeover_after_s: 30,
-            max_loss_s: 60,
-            unattended: false,
-            synchronous: false,
-        }
+        Self { synchronous: false, ..Self::STATE }
     }
 }
 
@@ -237,6 +239,9 @@ pub enum DataOperation {
     AbandonReplacement(u64),
     /// Sets the policy for this and later instances. It takes effect at once, and has no report.
     SetCommitPolicy(CommitPolicy),
+    /// Records a state from the database as the first snapshot of a data set, with this node as its
+    /// primary. Does nothing if the catalog has a snapshot of that data set.
+    ImportState { set: DataSetId, state: AgentState },
 }
 
 /// Report of a host on the data of one agent, after a change. The reported catalog is already

@@ -1,6 +1,6 @@
 //! Relations of an agent: network partitions, migration, supervision groups and dependencies.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer, ser::SerializeStruct as _};
 use ts_rs::TS;
 
 use crate::ids::Name;
@@ -29,21 +29,39 @@ impl PartitionClass {
     }
 }
 
-/// State transfer of an agent that moves.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+/// State that an agent passes on to its next instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, TS)]
 #[serde(deny_unknown_fields, default, rename_all = "snake_case")]
 pub struct Handoff {
-    /// `true` if the agent can export its state and start from an export. Otherwise only a user or
-    /// a leaving node moves the agent, which then starts without its state.
+    /// `true` if Covey saves the agent's state before its answers leave, and restores it at each
+    /// start. Otherwise only a user or a leaving node moves the agent, which then starts afresh.
     pub state: bool,
-    /// Interval at which the state is copied to a second node if it has changed, in milliseconds.
-    /// After a crash, the agent resumes from the latest copy.
-    pub checkpoint_ms: u64,
+    /// Field of stored specifications and backups, which are signed or never rewritten. Any
+    /// interval is met, because each change is saved.
+    #[ts(skip)]
+    checkpoint_ms: u64,
+}
+
+impl Handoff {
+    /// Value for an agent that keeps a state.
+    pub const STATE: Self = Self { state: true, checkpoint_ms: 1_000 };
 }
 
 impl Default for Handoff {
     fn default() -> Self {
-        Self { state: false, checkpoint_ms: 1_000 }
+        Self { state: false, ..Self::STATE }
+    }
+}
+
+impl Serialize for Handoff {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let is_wire = !serializer.is_human_readable();
+        let mut fields = serializer.serialize_struct("Handoff", 1 + usize::from(is_wire))?;
+        fields.serialize_field("state", &self.state)?;
+        if is_wire {
+            fields.serialize_field("checkpoint_ms", &self.checkpoint_ms)?;
+        }
+        fields.end()
     }
 }
 

@@ -48,7 +48,7 @@ pub struct AgentSpec {
     /// Behaviour during a network partition.
     #[serde(default)]
     pub class: PartitionClass,
-    /// State transfer on a move.
+    /// State that the agent keeps, also on other nodes.
     #[serde(default)]
     pub handoff: Handoff,
     #[serde(default)]
@@ -200,6 +200,16 @@ pub enum SpecError {
         /// Limit, in bytes.
         max: usize,
     },
+    /// Command or environment with which no program can be started: pass the data in a file.
+    #[error("{what} has {size} bytes, and the limit is {max}: pass large data in a file")]
+    TooLong {
+        /// Argument or variable, or all of them.
+        what: String,
+        /// Size, in bytes.
+        size: usize,
+        /// Limit, in bytes.
+        max: usize,
+    },
     /// Invalid metadata.
     #[error("invalid metadata: {0}")]
     Metadata(#[from] MetadataError),
@@ -347,7 +357,6 @@ impl AgentSpec {
         check_range("restart.backoff_ms", restart.backoff_ms, 1..=60_000)?;
 
         check_range("replicas", self.replicas.into(), 1..=u64::from(Self::MAX_REPLICAS))?;
-        check_range("handoff.checkpoint_ms", self.handoff.checkpoint_ms, 100..=3_600_000)?;
 
         check_len("depends_on", &self.depends_on, Self::MAX_RELATIONS)?;
         check_len("probes", &self.probes, Self::MAX_RELATIONS)?;
@@ -374,7 +383,13 @@ impl AgentSpec {
     fn check_runtime(&self) -> Result<(), SpecError> {
         match &self.runtime {
             Runtime::Program(program) => self.check_program(program),
-            Runtime::Project(project) => project.check(self),
+            Runtime::Project(project) => {
+                for service in project.services.values() {
+                    let arguments = service.entrypoint.iter().chain(&service.command);
+                    super::start_size::check(arguments, &service.env)?;
+                }
+                project.check(self)
+            }
             Runtime::Endpoint { port, url } => self.check_endpoint(*port, url.as_deref()),
             Runtime::Builtin { .. } => Ok(()),
         }
@@ -390,6 +405,8 @@ impl AgentSpec {
             let needs = "an agent without a namespace in its name, which begins the names of tools";
             return Err(SpecError::Needs { field: "runtime.stdio", needs });
         }
+
+        super::start_size::check(command, &program.env)?;
 
         let size = files.iter().map(|file| file.contents.len() + file.path.len()).sum();
         if size > Self::MAX_FILES_SIZE {
@@ -524,10 +541,10 @@ impl AgentSpec {
         check_len("data.exclude", &data.exclude, DataFolder::MAX_PATTERNS)
     }
 
-    /// Returns `true` if the agent moves by a *hand-off*, in which its node passes the exported
-    /// state or the data folder directly to the next node.
+    /// Returns `true` if the agent moves by a *hand-off*, in which its node passes the state or
+    /// the data folder directly to the next node.
     ///
-    /// To hand off a data folder, the program must exit first, and must restart on its old node if
+    /// To hand off its data, the program must exit first, and must restart on its old node if
     /// the hand-off then fails. Three kinds of agents therefore just stop, and continue elsewhere
     /// from their last snapshot:
     /// - Exclusive agents, which give up their lease when they stop.
@@ -541,10 +558,7 @@ impl AgentSpec {
 
         let needs_neighbour = self.compose_project().is_some_and(super::Project::needs_neighbour);
 
-        match self.data {
-            Some(_) => resumes && self.class != PartitionClass::Exclusive && !needs_neighbour,
-            None => self.handoff.state,
-        }
+        self.keeps_state() && resumes && self.class != PartitionClass::Exclusive && !needs_neighbour
     }
 
     /// Returns `true` if the agent is still retried, at long intervals, after it has exceeded its
@@ -555,10 +569,23 @@ impl AgentSpec {
         self.restart.policy == RestartPolicy::Permanent && self.group.is_none()
     }
 
-    /// Returns `true` if each instance continues with the state of the last one.
+    /// Returns `true` if each instance continues with the state or the data folder of the last one.
     #[must_use]
     pub fn keeps_state(&self) -> bool {
-        self.handoff.state || self.data.is_some()
+        self.stored_data().is_some()
+    }
+
+    /// Returns the settings of the agent's data set, which holds its data folder or its state;
+    /// `None` if it has neither.
+    #[must_use]
+    pub fn stored_data(&self) -> Option<&DataFolder> {
+        static STATE: DataFolder = DataFolder::STATE;
+
+        if self.handoff.state {
+            Some(&STATE)
+        } else {
+            self.data.as_ref()
+        }
     }
 
     /// Returns `true` unless the agent is built in or speaks JSON-RPC on its standard streams.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::agent::blob;
 
-/// Exported state of an agent: JSON text, opaque to the node.
+/// State of an agent, or the description of the snapshot that has it, as JSON text.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct AgentState(#[serde(with = "blob")] pub Arc<[u8]>);

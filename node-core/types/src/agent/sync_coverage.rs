@@ -24,10 +24,10 @@ pub struct SyncCoverage {
 }
 
 impl AgentSpec {
-    /// Returns `true` if the agent has synchronous replication.
+    /// Returns `true` if the agent has synchronous replication, as each one with a state does.
     #[must_use]
     pub fn is_synchronous(&self) -> bool {
-        self.data.as_ref().is_some_and(|data| data.synchronous)
+        self.stored_data().is_some_and(|data| data.synchronous)
     }
 
     /// Returns the limits that synchronous replication has, or would have, for the agent.
@@ -55,7 +55,7 @@ impl AgentSpec {
 
     /// Rejects synchronous replication where it could not keep its promise.
     pub(super) fn check_synchronous(&self) -> Result<(), SpecError> {
-        if self.is_synchronous()
+        if self.data.as_ref().is_some_and(|data| data.synchronous)
             && let Some(reason) = self.sync_refusal()
         {
             return Err(SpecError::Synchronous { reason });

@@ -21,7 +21,10 @@ use super::{
 };
 use crate::{
     node_api::CommitTunnel,
-    runtime::{agent::RunningAgent, folders::DataFolders, host_state::HostInner},
+    runtime::{
+        agent::RunningAgent, folders::DataFolders, host_state::HostInner, instance::Instance,
+        state::CommitScope,
+    },
 };
 
 /// Longest silence of a standby during a round: five of its reports of progress.
@@ -60,6 +63,23 @@ struct LocalCommit {
 
 /// Serves the barrier of an instance, until shortly after the instance has ended.
 pub(crate) async fn run(host: Arc<HostInner>, agent: Arc<RunningAgent>, barrier: Barrier) {
+    let serve_gate = async {
+        let Some(state) = &agent.instance.state else { return };
+        let is_primary = || host.is_primary(&agent.instance.name);
+        let secure = || async { is_primary() && barrier.pass(is_primary).await.is_ok() };
+
+        tokio::select! {
+            biased;
+            () = state.gate.serve(secure) => {}
+            () = barrier.until(|now| now.phase == Phase::Closed) => {}
+        }
+        state.gate.close();
+    };
+
+    tokio::join!(serve_gate, serve_barrier(&host, &agent, &barrier));
+}
+
+async fn serve_barrier(host: &Arc<HostInner>, agent: &Arc<RunningAgent>, barrier: &Barrier) {
     // A program that is ready, or that has responded, has an open folder.
     if let Some(handoff) = &agent.instance.handoff {
         tokio::select! {
@@ -79,8 +99,8 @@ pub(crate) async fn run(host: Arc<HostInner>, agent: Arc<RunningAgent>, barrier:
         barrier.enter(Phase::Closed);
     };
     let mut steps = PrimarySteps {
-        host: Arc::clone(&host),
-        agent: Arc::clone(&agent),
+        host: Arc::clone(host),
+        agent: Arc::clone(agent),
         barrier: barrier.clone(),
         standby: None,
         tunnel: None,
@@ -91,14 +111,19 @@ pub(crate) async fn run(host: Arc<HostInner>, agent: Arc<RunningAgent>, barrier:
     };
 
     tokio::join!(
-        rounds::follow_policy(&barrier, &mut steps),
-        rounds::flush_on_demand(&barrier, || flush(&host, &agent.instance.name)),
+        rounds::follow_policy(barrier, &mut steps),
+        rounds::flush_on_demand(barrier, || flush(host, &agent.instance)),
         close
     );
 }
 
-/// Makes the live folder durable, from which this node continues after a power failure.
-async fn flush(host: &HostInner, name: &Name) -> io::Result<()> {
+/// Makes the live folder or the state durable, from which this node continues after a power failure.
+async fn flush(host: &HostInner, instance: &Instance) -> io::Result<()> {
+    if instance.state.is_some() {
+        return host.commit_state(instance, CommitScope::Awaited).await;
+    }
+
+    let name = &instance.name;
     let start = Instant::now();
     let agent = name.clone();
     host.on_disk(move |folders| folders.flush(&agent)).await?;
@@ -215,6 +240,11 @@ impl PrimarySteps {
 /// Takes a commit of the running program, or else returns its last snapshot.
 async fn record(host: &HostInner, agent: &RunningAgent) -> io::Result<LocalCommit> {
     let name = &agent.instance.name;
+    if agent.instance.state.is_some() {
+        host.commit_state(&agent.instance, CommitScope::Awaited).await?;
+        let name = name.clone();
+        return host.on_disk(move |folders| pin_latest(folders, &name)).await;
+    }
     let folder = agent.folder.as_ref().ok_or_else(no_snapshot)?;
 
     let start = Instant::now();

@@ -25,6 +25,7 @@ use crate::runtime::{
     folders::{SnapshotContext, files_of},
     host_state::HostInner,
     instance::Instance,
+    state::CommitScope,
     workload::Workload,
 };
 
@@ -117,6 +118,10 @@ impl InstanceFolder {
         instance: &Instance,
         occasion: Occasion,
     ) -> io::Result<Attempt<()>> {
+        if instance.state.is_some() {
+            return host.commit_state(instance, CommitScope::All).await.map(Attempt::Done);
+        }
+
         let folders = &host.programs.folders;
         let _guard = folders.guard();
         if occasion == Occasion::Requested {

@@ -9,7 +9,7 @@ use std::{io, sync::Arc};
 use covey_os::task::spawn_blocking;
 use covey_types::{
     ContentId, Name, NodeId,
-    agent::{Catalog, DataOutcome, DataReport, DataSnapshot, SnapshotFiles},
+    agent::{Catalog, DataOutcome, DataReport, DataSnapshot, PrimaryState, SnapshotFiles},
 };
 use tokio::sync::Mutex;
 
@@ -21,6 +21,18 @@ use crate::{
 };
 
 impl HostInner {
+    /// Returns `false` if the catalog says that another node may continue with the agent's data.
+    pub(crate) fn is_primary(&self, name: &Name) -> bool {
+        self.programs
+            .folders
+            .catalog(name)
+            .primary
+            .as_ref()
+            .is_none_or(|primary| {
+                primary.node == self.node && !matches!(primary.state, PrimaryState::Lost(_))
+            })
+    }
+
     /// Reports an agent's catalog to the node. If old snapshots of any agent were deleted to free
     /// space since the last report, the node is told about those first.
     pub(crate) async fn report_data(&self, name: &Name, outcome: DataOutcome) {

@@ -137,6 +137,10 @@ impl DataFolders {
         if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(name)) {
             tracing::warn!(agent = %name, "content store has lost all snapshots");
             catalog.lose_snapshots();
+            // The folder of a state is empty, and its snapshot would supersede every copy.
+            if catalog.holds_state {
+                catalog.folder = None;
+            }
             *self.agent_entry(name).writing.lock() = None;
         }
 

@@ -280,6 +280,7 @@ impl DataFolders {
         // write. So `record` runs twice: now on a copy, and later on the real catalog.
         let planned = record(&mut Catalog::clone(&former));
         let request = FolderRequest {
+            holds_state: false,
             start: &planned,
             exclude: &former.exclude,
             owners: FileOwners::Containers,

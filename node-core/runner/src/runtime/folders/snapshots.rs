@@ -249,6 +249,9 @@ impl DataFolders {
         name: &Name,
         folder: &mut FolderUse,
     ) -> io::Result<SnapshotFiles> {
+        if let Some(files) = self.state_files(name) {
+            return Ok(files);
+        }
         self.repair_places(name)?;
 
         // Files may be replaced on the strength of this scan, so it relies on no notification.

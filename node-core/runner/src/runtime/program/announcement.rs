@@ -1,6 +1,7 @@
-//! What a program announces in its response to `initialize`: its concurrency and its methods.
+//! What a program announces in its response to `initialize`: its concurrency, its methods, and
+//! whether it is incremental.
 //!
-//! Both are optional, and a program may answer with anything. A mistake in the announcement
+//! All are optional, and a program may answer with anything. A mistake in the announcement
 //! therefore goes to the agent's log, and does not fail the start.
 
 use std::num::NonZeroU32;
@@ -23,6 +24,12 @@ struct Announcement {
     methods: Option<Vec<AnnouncedMethod>>,
 }
 
+/// Read by itself, because a mistake elsewhere must not change how the state is saved.
+#[derive(Deserialize)]
+struct AnnouncedProtocol {
+    incremental: bool,
+}
+
 #[derive(Deserialize)]
 struct AnnouncedMethod {
     name: String,
@@ -34,6 +41,10 @@ struct AnnouncedMethod {
 pub(super) fn apply(result: &[u8], instance: &Instance, mailbox: &Mailbox, log: &InstanceLog) {
     if !result.starts_with(b"{") {
         return;
+    }
+
+    if let Ok(AnnouncedProtocol { incremental: true }) = serde_json::from_slice(result) {
+        mailbox.mark_incremental();
     }
 
     // The default value of a parameter may be a secret.

@@ -4,9 +4,11 @@
 //! mailbox, the node or the log. They run as separate tasks, so that a full pipe in one direction
 //! does not block the other.
 
-use std::{io, pin::pin, sync::Arc};
+use std::{io, pin::pin};
 
 use covey_types::agent::{AgentState, ExitReason, LogStream};
+use serde::Deserialize;
+use serde_json::value::RawValue;
 use tokio::{
     io::{AsyncRead, AsyncWriteExt as _},
     process::ChildStdin,
@@ -15,17 +17,18 @@ use tokio::{
 
 use super::{
     announcement,
-    node_requests::{NodeRequests, ResponseLine},
+    node_requests::{NodeRequests, ProgramRequest, ResponseLine},
 };
 use crate::{
     call::{LocalCall, LocalCallError},
     log::InstanceLog,
     node_api::NodeApiError,
     runtime::{
-        json_rpc::{self, ProgramMessage},
+        json_rpc::{self, LineContext, ProgramMessage},
         lifecycle::Signal,
-        lines::Lines,
+        lines::{Lines, OutputLine},
         mailbox::{InputLine, Mailbox},
+        state::{ChangeCause, SavedState},
     },
 };
 
@@ -35,6 +38,35 @@ const MAX_LINE_LEN: usize = LocalCall::MAX_SIZE + (64 << 10);
 const MAX_STATE_LINE_LEN: usize = AgentState::MAX_LEN + (64 << 10);
 /// Size of one write, in bytes: the capacity of a pipe on Linux.
 const WRITE_SIZE: usize = 64 << 10;
+
+/// Number of `SIGKILL`, for the exit reason of a program that is killed for an invalid change.
+const KILL_SIGNAL: i32 = 9;
+
+/// Change of the state in a line of an incremental program.
+#[derive(Deserialize)]
+struct StateChange<'a> {
+    /// Id of the call or notice whose handler has made the change.
+    call: Option<u64>,
+    #[serde(borrow)]
+    patch: &'a RawValue,
+}
+
+/// Reader of a program's output.
+struct OutputReader {
+    node_requests: NodeRequests,
+    log: InstanceLog,
+    /// `true` once the program has answered `initialize`.
+    is_ready: bool,
+}
+
+/// What is left to do for a line, and may have to wait.
+enum FollowUp {
+    Signal(Signal),
+    /// Answers the request with this id.
+    Reject(String, NodeApiError),
+    /// Reads no further line.
+    Stop,
+}
 
 /// Standard input of a program. The responses to its requests are written during every wait.
 pub(crate) struct ProgramInput {
@@ -98,47 +130,106 @@ pub(crate) async fn write(
 /// Reads the output of a program until its end. Lines that are not messages go to the log.
 pub(crate) async fn read(
     stdout: impl AsyncRead + Unpin,
-    mut node_requests: NodeRequests,
+    node_requests: NodeRequests,
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
 ) {
-    let instance = Arc::clone(&node_requests.instance);
-    let mailbox = node_requests.mailbox.clone();
-    let max_line_len = if instance.handoff.is_some() {
+    let state = node_requests.instance.state.clone();
+    let max_line_len = if state.is_some() {
         MAX_STATE_LINE_LEN
     } else {
         MAX_LINE_LEN
     };
     let mut lines = Lines::new(stdout, max_line_len);
+    let mut reader = OutputReader { node_requests, log, is_ready: false };
 
-    let mut is_ready = false;
     while let Ok(Some(line)) = lines.next().await {
         if line.bytes.trim_ascii().is_empty() {
             continue;
         }
 
-        match json_rpc::parse(&line) {
-            // A response without an id must belong to `initialize`, because no other request has
-            // been sent yet.
-            ProgramMessage::Answer { id: None | Some(json_rpc::INITIALIZE), result }
-                if !is_ready =>
-            {
-                if let Ok(result) = result {
-                    announcement::apply(&result, &instance, &mailbox, &log);
-                }
-
-                is_ready = true;
-                if signals.send(Signal::Ready).await.is_err() {
+        match reader.take_line(&line, state.as_deref()) {
+            None => {}
+            Some(FollowUp::Reject(id, error)) => reader.node_requests.reject(&id, error).await,
+            Some(FollowUp::Signal(signal)) => {
+                let is_last = matches!(signal, Signal::Failed(_));
+                // Sending fails only if the instance has already ended.
+                if signals.send(signal).await.is_err() || is_last {
                     return;
                 }
             }
+            Some(FollowUp::Stop) => return,
+        }
+    }
+}
+
+impl OutputReader {
+    /// Handles a line, so that its changes and its message are part of the same commit.
+    fn take_line(&mut self, line: &OutputLine, state: Option<&SavedState>) -> Option<FollowUp> {
+        let (message, context) = json_rpc::parse_with_context(line);
+        let _step = state.map(SavedState::atomically);
+
+        // The program's state now differs from the saved one, so nothing that follows may leave.
+        if let Some(state) = state
+            && let Err(cause) = self.apply_changes(state, &context)
+        {
+            let text = format!("is killed, because its state cannot be saved: {cause}");
+            self.log.write(LogStream::Host, text);
+            self.node_requests
+                .instance
+                .kill(ExitReason::Killed { signal: KILL_SIGNAL });
+            return Some(FollowUp::Stop);
+        }
+
+        self.take_message(line, message, context.call)
+    }
+
+    fn apply_changes(&self, state: &SavedState, context: &LineContext) -> Result<(), String> {
+        let mailbox = &self.node_requests.mailbox;
+        if (context.changes.is_empty() && !context.is_broken) || !mailbox.is_incremental() {
+            return Ok(());
+        }
+        if context.is_broken {
+            let limit = AgentState::MAX_LEN;
+            return Err(format!("a line is no JSON, or has more than {limit} bytes"));
+        }
+
+        let changes: Vec<StateChange<'_>> =
+            serde_json::from_slice(&context.changes).map_err(|error| error.to_string())?;
+        for StateChange { call, patch } in changes {
+            let cause = call.map_or_else(ChangeCause::default, |id| mailbox.note_change(id));
+            state.patch(patch, cause).map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+
+    fn take_message(
+        &mut self,
+        line: &OutputLine,
+        message: ProgramMessage,
+        cause: Option<u64>,
+    ) -> Option<FollowUp> {
+        let Self { node_requests, log, is_ready } = self;
+        let mailbox = &node_requests.mailbox;
+
+        match message {
+            // A response without an id must belong to `initialize`, because no other request has
+            // been sent yet.
+            ProgramMessage::Answer { id: None | Some(json_rpc::INITIALIZE), result }
+                if !*is_ready =>
+            {
+                if let Ok(result) = result {
+                    announcement::apply(&result, &node_requests.instance, mailbox, log);
+                }
+
+                *is_ready = true;
+                return Some(FollowUp::Signal(Signal::Ready));
+            }
             ProgramMessage::Answer { id: Some(id), result } => {
-                mailbox.answer(id, result.map_err(|error| masked(error, &log)));
+                mailbox.answer(id, result.map_err(|error| masked(error, log)));
             }
             ProgramMessage::Answer { id: None, result } => {
-                let has_call =
-                    mailbox.answer_without_id(result.map_err(|error| masked(error, &log)));
-                if !has_call {
+                if !mailbox.answer_without_id(result.map_err(|error| masked(error, log))) {
                     let text = String::from_utf8_lossy(&line.bytes);
                     log.write(LogStream::Host, format!("an answer belongs to no call: {text}"));
                 }
@@ -149,28 +240,33 @@ pub(crate) async fn read(
                 }
             }
             ProgramMessage::Request { id, method, params, trace } => {
-                node_requests.serve(id, method, params, trace).await;
+                let refused =
+                    node_requests.serve(ProgramRequest { id, method, params, trace, cause })?;
+                return Some(FollowUp::Reject(refused.id, NodeApiError::busy()));
             }
             ProgramMessage::Unreadable { id, reason } => {
                 let message = format!("the request cannot be read: {reason}");
-                let error = NodeApiError::invalid_params(&message);
-                node_requests.reject(&id, error).await;
+                return Some(FollowUp::Reject(id, NodeApiError::invalid_params(&message)));
             }
             ProgramMessage::Notification { method, .. } if method == json_rpc::CHANGED => {
-                if let Some(handoff) = &instance.handoff {
-                    handoff.mark_changed();
+                if let Some(state) = &node_requests.instance.state
+                    && !mailbox.is_incremental()
+                {
+                    state.export_due.notify_one();
                 }
+            }
+            ProgramMessage::Notification { method, .. } if method == json_rpc::FINISHED => {
+                mailbox.finish_notices();
             }
             // Unknown notifications are ignored, because they may belong to a later version of the
             // protocol.
             ProgramMessage::Notification { .. } => {}
             ProgramMessage::NotStarted(error) => {
                 let reason = ExitReason::CannotRun { error: log.masked(error) };
-                // Sending fails only if the instance has already ended.
-                let _ = signals.send(Signal::Failed(reason)).await;
-                return;
+                return Some(FollowUp::Signal(Signal::Failed(reason)));
             }
         }
+        None
     }
 }
 

@@ -41,6 +41,7 @@ use crate::{
     runtime::{
         json_rpc,
         lifecycle::{ProgramStartError, Signal, TerminateOrder, ended_by},
+        mailbox::Ending,
         mcp::{self, McpServer},
         output,
         ports::{self, AssignedPort, watch_if_own},
@@ -127,12 +128,27 @@ pub(crate) async fn run_to_end(
     };
 
     let was_handling = context.mailbox.fail_pending_calls();
+    pass_on_notices(context, &reason);
     if let Err(error) = folder.clear(programs, context).await {
         tracing::warn!(agent = %context.spec.name, %error, "cannot remove the agent folder");
     }
 
     context.log.write(LogStream::Host, format!("ended: {reason}"));
     (reason, was_handling)
+}
+
+/// Saves the notices that an ended program has not handled, and logs those that are lost.
+fn pass_on_notices(context: RunContext<'_>, reason: &ExitReason) {
+    let ending = match reason {
+        ExitReason::Stopped | ExitReason::StopTimeout { .. } => Ending::Planned,
+        _ => Ending::Crash,
+    };
+
+    let lost = context.mailbox.pass_on_notices(ending);
+    if lost > 0 {
+        let text = format!("has ended before it handled {lost} of its notices, which are lost");
+        context.log.write(LogStream::Host, text);
+    }
 }
 
 /// Fetches the agent's files from the content store into `folder.sent`, if it has any there.

@@ -29,6 +29,19 @@ pub(in crate::runtime::folders) struct FolderRequest<'a> {
     /// Patterns of the files that snapshots leave out.
     pub(in crate::runtime::folders) exclude: &'a [String],
     pub(in crate::runtime::folders) owners: FileOwners,
+    /// `true` if the data set holds the agent's state instead of a folder.
+    pub(in crate::runtime::folders) holds_state: bool,
+}
+
+impl<'a> FolderRequest<'a> {
+    /// Returns the request for a data folder.
+    pub(in crate::runtime::folders) fn new(
+        start: &'a DataStart,
+        exclude: &'a [String],
+        owners: FileOwners,
+    ) -> Self {
+        Self { start, exclude, owners, holds_state: false }
+    }
 }
 
 impl PlaceRecord {
@@ -198,7 +211,7 @@ impl DataFolders {
         }
 
         let exclude = &self.catalog(name).exclude.clone();
-        let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
+        let request = FolderRequest::new(start, exclude, FileOwners::Containers);
         let occupied = self.activate(name, &mut folder, request, used)?;
         self.revoke(name)?;
 
@@ -224,7 +237,7 @@ impl DataFolders {
         }
 
         let exclude = &self.catalog(name).exclude.clone();
-        let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
+        let request = FolderRequest::new(start, exclude, FileOwners::Containers);
         // Opening writes the files, and the snapshot marks the folder as unused again.
         self.open_folder(name, folder, request)?;
         self.snapshot_stopped(name, folder)

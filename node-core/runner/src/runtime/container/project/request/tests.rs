@@ -143,7 +143,7 @@ async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
         panic!("{spec:?}")
     };
     spec.depends_on = vec![Dependency { on: Name::new("db").unwrap(), loss: OnLoss::Ignore }];
-    let mailbox = &Mailbox::new(&spec.limits);
+    let mailbox = &Mailbox::new(&spec.limits, None);
     let (instance, _orders) = Instance::new(&spec, Epoch(7), None);
     let folder = tempfile::tempdir().unwrap();
     let logs = AgentLogStore::new(NodeId([9; 32]), || Wall(7), folder.path().join("logs"));

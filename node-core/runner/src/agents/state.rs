@@ -1,0 +1,244 @@
+//! The state of a running agent: restores it, exports it, and holds answers until it is saved.
+//!
+//! An incremental program sends its changes by itself. Any other program is asked for its whole
+//! state after each answer, and a built-in agent gives it within the call.
+
+use std::{sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use covey_types::agent::{ExitReason, LogStream};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::{
+    call::{LocalCall, LocalCallError},
+    runtime::{
+        agent::{InstanceRuntime, RunningAgent},
+        builtin::Builtins,
+        host_state::HostInner,
+        state::{Direction, ExportKind, KeyedCall, SavedState},
+    },
+};
+
+/// Maximum length in bytes of the reason for a failed export, which is sent to all nodes.
+const MAX_FAULT_LEN: usize = 500;
+/// Delay of an export that no answer waits for. It bounds their cost for a busy subscriber.
+const EXPORT_DELAY: Duration = Duration::from_millis(250);
+
+impl RunningAgent {
+    /// Returns `true` for a program that does not send the changes of its state by itself.
+    pub(super) fn is_asked_for_state(&self) -> bool {
+        matches!(&self.runtime, InstanceRuntime::Process(mailbox) if !mailbox.is_incremental())
+    }
+}
+
+/// Gives a new instance its state and its unfinished notices. Returns `false` if it has to end.
+pub(super) async fn restore(agent: &RunningAgent) -> bool {
+    let instance = &agent.instance;
+    let Some(state) = &instance.state else { return true };
+
+    let result = match (&agent.runtime, state.current()) {
+        (InstanceRuntime::Builtin(builtin), Some(saved)) => builtin.restore(&saved),
+        (InstanceRuntime::Process(mailbox), Some(saved)) => {
+            mailbox.restore(&saved).await.map_err(|error| error.to_string())
+        }
+        (InstanceRuntime::Endpoint(_), _) | (_, None) => Ok(()),
+    };
+    if let Err(error) = result {
+        // An instance that is being stopped gets no state, which is no fault of the agent.
+        if !instance.is_stopping() {
+            let error = format!("its state could not be restored: {error}");
+            instance.kill(ExitReason::NotStarted { error });
+        }
+        return false;
+    }
+
+    if let InstanceRuntime::Process(mailbox) = &agent.runtime {
+        mailbox.send_ready();
+        mailbox.deliver_mail(&instance.backlog, state.mail(Direction::Incoming));
+    }
+    true
+}
+
+/// Sends the notices and publications that an earlier instance has saved, but may not have sent.
+/// Then exports the changes that no answer waits for. Never returns.
+pub(super) async fn follow(host: &HostInner, agent: &RunningAgent, unsent: &[u64]) {
+    let instance = &agent.instance;
+    let Some(state) = &instance.state else {
+        return std::future::pending().await;
+    };
+
+    for (number, mail) in state.mail(Direction::Outgoing) {
+        // Later mail is that of this instance, which sends it itself.
+        if !unsent.contains(&number) || state.gate.pass().await.is_err() {
+            break;
+        }
+
+        let node = &host.programs.agent_api;
+        if let Err(error) = node
+            .request(instance.identity(), &mail.method, mail.params(), None)
+            .await
+        {
+            let text =
+                format!("{} of its last instance has failed: {}", mail.method, error.message);
+            host.logs.reopen(&instance.name).write(LogStream::Host, text);
+        }
+        state.finish_mail(number);
+    }
+
+    loop {
+        state.export_due.notified().await;
+        sleep(EXPORT_DELAY).await;
+
+        // An export overtakes the notices that still wait.
+        if export(host, agent, state, ExportKind::Running).await.is_err()
+            || !instance.backlog.is_empty()
+        {
+            state.export_due.notify_one();
+        }
+    }
+}
+
+/// Handles a call to a built-in agent, and takes its state along with the call's key.
+pub(super) fn call_builtin(
+    builtin: &Builtins,
+    state: &SavedState,
+    call: &LocalCall,
+) -> Option<Result<Bytes, LocalCallError>> {
+    let _step = state.atomically();
+    let result = builtin.handle(&call.method, &call.params)?;
+
+    if let Some(keyed) = KeyedCall::of(call) {
+        state.answer_before_export(keyed, result.clone(), 0);
+    }
+    Some(export_builtin(builtin, state).and(result))
+}
+
+fn export_builtin(builtin: &Builtins, state: &SavedState) -> Result<(), LocalCallError> {
+    state
+        .export(u64::MAX, &builtin.state().0, Vec::new())
+        .map_err(|error| unsaved(&error))
+}
+
+/// Waits until an answer may leave. `needs_export` is `true` if the host has yet to learn what the
+/// call has changed.
+pub(super) async fn release(
+    host: &HostInner,
+    agent: &RunningAgent,
+    state: &SavedState,
+    call: &LocalCall,
+    needs_export: bool,
+) -> Result<(), LocalCallError> {
+    let saved = async {
+        if needs_export {
+            export(host, agent, state, ExportKind::Running).await?;
+        }
+        state.gate.pass().await.map_err(|_unsaved| LocalCallError::Crashed)
+    };
+
+    if call.start_signal.is_some() {
+        return saved.await;
+    }
+    timeout_at(call.deadline, saved)
+        .await
+        .unwrap_or(Err(LocalCallError::TimedOut))
+}
+
+/// Waits until all that the agent has changed so far is safe, for a response at its own port.
+pub(super) async fn save_all(host: &HostInner, agent: &RunningAgent) -> bool {
+    let Some(state) = &agent.instance.state else {
+        return false;
+    };
+
+    if let InstanceRuntime::Process(mailbox) = &agent.runtime
+        && mailbox.is_incremental()
+    {
+        // A program that is stopping takes no request, and sends its changes before its end.
+        if mailbox.flush().await.is_err() {
+            agent.instance.ended().await;
+            if !mailbox.has_finished_notices() {
+                return false;
+            }
+        }
+    } else if export(host, agent, state, ExportKind::Running).await.is_err() {
+        return false;
+    }
+
+    state.gate.pass().await.is_ok()
+}
+
+/// Stops an instance. One that does not send its changes first finishes its messages, and exports.
+pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: Duration) {
+    let instance = &agent.instance;
+    let deadline = Instant::now() + grace;
+
+    let is_incremental =
+        matches!(&agent.runtime, InstanceRuntime::Process(mailbox) if mailbox.is_incremental());
+    if let Some((state, handoff)) = instance.state.as_ref().zip(instance.handoff.as_ref())
+        && !is_incremental
+        && handoff.hold()
+    {
+        let last_export = async {
+            instance.backlog.emptied().await;
+            export(&host, &agent, state, ExportKind::Final).await
+        };
+        if !matches!(timeout_at(deadline, last_export).await, Ok(Ok(()))) {
+            let text = "stops without a last snapshot: it keeps the state of its last answer";
+            host.logs
+                .reopen(&instance.name)
+                .write(LogStream::Host, text.to_owned());
+        }
+    }
+
+    instance.stop(deadline.saturating_duration_since(Instant::now()));
+}
+
+/// Takes the whole state from the agent. A failure goes to the agent's log, and makes the agent
+/// unhealthy until an export succeeds.
+async fn export(
+    host: &HostInner,
+    agent: &RunningAgent,
+    state: &SavedState,
+    kind: ExportKind,
+) -> Result<(), LocalCallError> {
+    let export = async {
+        let error = match &agent.runtime {
+            InstanceRuntime::Process(mailbox) if !mailbox.is_incremental() => {
+                match mailbox.export(kind).await {
+                    Ok(()) => {
+                        state.record_fault(None);
+                        return Ok(());
+                    }
+                    Err(error) => error,
+                }
+            }
+            InstanceRuntime::Builtin(builtin) => {
+                let _step = state.atomically();
+                return export_builtin(builtin, state);
+            }
+            InstanceRuntime::Process(_) | InstanceRuntime::Endpoint(_) => return Ok(()),
+        };
+
+        let mut fault = match error {
+            // The call has run, but its change ends with the program.
+            LocalCallError::Stopping | LocalCallError::Crashed => {
+                return Err(LocalCallError::Crashed);
+            }
+            LocalCallError::Agent { message, .. } => message,
+            error => error.to_string(),
+        };
+        fault.truncate(fault.floor_char_boundary(MAX_FAULT_LEN));
+
+        let text = format!("its state cannot be saved: {fault}");
+        if state.record_fault(Some(text.clone())) {
+            tracing::warn!(agent = %agent.instance.name, fault, "agent exported no state");
+            host.logs.reopen(&agent.instance.name).write(LogStream::Host, text);
+        }
+        Err(unsaved(&fault))
+    };
+    state.exports.share(kind, export).await
+}
+
+fn unsaved(cause: &impl std::fmt::Display) -> LocalCallError {
+    let message = format!("the agent's state cannot be saved: {cause}");
+    LocalCallError::agent(LocalCallError::INTERNAL_ERROR, message)
+}
