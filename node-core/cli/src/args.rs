@@ -71,7 +71,7 @@ pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
 };
-pub(super) use data::{DataVerb, DiskOptions, LeftoverVerb};
+pub(super) use data::{DataVerb, DiskOptions, LeftoverVerb, UnattendedOptions};
 pub(super) use demo::{DemoArgs, DemoProcess, DemoVerb};
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use exec::ExecArgs;
@@ -584,5 +584,5 @@ fn pair(text: &str) -> Result<(String, String), String> {
 }
 
 fn json(text: &str) -> Result<serde_json::Value, String> {
-    serde_json::from_str(text).map_err(|error| format!("expected JSON: {error}"))
+    covey_types::json::parse(text.as_bytes()).map_err(|error| format!("expected JSON: {error}"))
 }

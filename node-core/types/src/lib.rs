@@ -39,6 +39,7 @@ pub mod exec;
 pub mod hlc;
 pub mod ids;
 pub mod job;
+pub mod json;
 pub mod lease;
 pub mod limits;
 pub mod mcp;

@@ -7,6 +7,7 @@ use covey_types::{
     certificate::Role,
     event::Excerpt,
     ids::{Name, NodeId},
+    json,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -123,17 +124,13 @@ impl From<&PersonQuestion> for QuestionView {
             deadline: Wall(at.0.saturating_add(plan.timeout_ms)),
             role: plan.role,
             node: plan.node,
-            default: plan.default.as_deref().and_then(parse_answer),
+            default: plan.default.as_deref().map(json::for_reply),
             state,
-            answer: question.answer().and_then(parse_answer),
+            answer: question.answer().map(json::for_reply),
             answered_by,
             answered_on,
             details: plan.details.clone(),
             session: plan.session,
         }
     }
-}
-
-fn parse_answer(json: &str) -> Option<Value> {
-    serde_json::from_str(json).ok()
 }

@@ -4,7 +4,10 @@
 //! same queues and attempts. Payloads and results are part of the replicated state, so each type
 //! reports its size, which counts towards the bounds of [`Tasks`].
 
-use covey_types::job::{JobResult, JobSpec, binary};
+use covey_types::{
+    job::{JobResult, JobSpec, binary},
+    json,
+};
 use serde::{Deserialize, Serialize};
 
 use super::Tasks;
@@ -92,10 +95,10 @@ impl TaskValue {
         }
     }
 
-    /// Returns the value as JSON; `None` if an agent responded with something else.
+    /// Returns the value for a view; `None` if a job's result cannot be serialized.
     pub(super) fn to_json(&self) -> Option<serde_json::Value> {
         match self {
-            Self::Response(json) => serde_json::from_str(json).ok(),
+            Self::Response(json) => Some(json::for_reply(json)),
             Self::Job(result) => serde_json::to_value(result).ok(),
         }
     }

@@ -243,7 +243,7 @@ impl AgentApi {
         };
 
         let params = if params.is_empty() { b"{}" } else { params };
-        let arguments = serde_json::from_slice(params)
+        let arguments = covey_types::json::parse(params)
             .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
 
         let caller = Caller { trace, ..user.for_agent(agent) };

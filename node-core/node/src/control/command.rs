@@ -3,13 +3,15 @@
 //! The node's own table is in `commands.rs`, and each extension has another. The macro
 //! [`commands!`](crate::commands) turns each row into a [`CommandEntry`].
 
-use covey_types::{Name, certificate::Role};
+use std::fmt::Display;
+
+use covey_types::{Name, certificate::Role, json};
 use futures::future::BoxFuture;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use ts_rs::{TS, TypeRef};
 
-use super::{ApiResult, Control, ErrorCode, call_limits, caller::Caller};
+use super::{ApiError, ApiResult, Control, ErrorCode, call_limits, caller::Caller};
 use crate::base::json::to_json;
 
 /// Entry of the command table, which the command palette, permissions and documentation read.
@@ -198,11 +200,27 @@ fn actor(arguments: &Value) -> Option<Name> {
 ///
 /// [`ErrorCode::BadArguments`].
 pub fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
+    json::check_depth(&arguments).map_err(|error| bad_arguments(&error))?;
+
     let arguments = if arguments.is_null() {
         serde_json::json!({})
     } else {
         arguments
     };
-    serde_json::from_value(arguments)
-        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
+    serde_json::from_value(arguments).map_err(|error| bad_arguments(&error))
+}
+
+/// Returns the refusal of unreadable arguments. A parser quotes the value that it rejects, so the
+/// middle of a long message is left out; the end says what was expected.
+pub(crate) fn bad_arguments(error: &dyn Display) -> ApiError {
+    /// Bytes that are kept at each end: enough for the fields of the largest request.
+    const KEPT_LEN: usize = 512;
+
+    let mut reason = error.to_string();
+    if reason.len() > 2 * KEPT_LEN {
+        let start = reason.floor_char_boundary(KEPT_LEN);
+        let end = reason.ceil_char_boundary(reason.len() - KEPT_LEN);
+        reason.replace_range(start..end, "…");
+    }
+    ErrorCode::BadArguments { reason }.into()
 }

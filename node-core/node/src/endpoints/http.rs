@@ -50,6 +50,7 @@ use crate::{
     control::{
         ApiError, ApiResult, Control, ErrorCode, Token,
         access::CurrentToken,
+        command::bad_arguments,
         endpoint::{Endpoint, EndpointFile, PersistedEndpoint},
     },
     gateway::{self, ClientSource, Downstream, Gateway, agent_of, is_local_model_request},
@@ -447,8 +448,7 @@ fn parse_arguments(body: Result<Bytes, BytesRejection>) -> ApiResult<Value> {
         return Ok(Value::Null);
     }
 
-    serde_json::from_slice(&body)
-        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
+    covey_types::json::parse(&body).map_err(|error| bad_arguments(&error))
 }
 
 /// Serves the metrics of the cluster in the text format of Prometheus, version 0.0.4.

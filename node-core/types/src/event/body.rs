@@ -12,6 +12,7 @@ use serde_json::{
 };
 
 use super::AppEvent;
+use crate::json;
 
 /// JSON object as text.
 #[derive(Clone)]
@@ -26,28 +27,8 @@ impl EventBody {
 
     /// Returns the nesting depth of the values.
     pub(super) fn depth(&self) -> usize {
-        let mut depth = 0_usize;
-        let mut max_depth = 0;
-        let mut in_string = false;
-        let mut escaped = false;
-
-        // The text is valid JSON, so it is enough to count the brackets outside of strings.
-        for byte in self.as_str().bytes() {
-            match byte {
-                _ if escaped => escaped = false,
-                b'\\' => escaped = true,
-                b'"' => in_string = !in_string,
-                b'{' | b'[' if !in_string => {
-                    depth += 1;
-                    max_depth = max_depth.max(depth);
-                }
-                b'}' | b']' if !in_string => depth = depth.saturating_sub(1),
-                _ => {}
-            }
-        }
-
         // The braces of the body itself do not count.
-        max_depth.saturating_sub(1)
+        json::text_depth(self.as_str().as_bytes()).saturating_sub(1)
     }
 
     /// Deserializes an object verbatim. The deserializer must read directly from JSON text, so this

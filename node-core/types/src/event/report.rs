@@ -116,9 +116,8 @@ impl AppEvent {
     /// Maximum size of all bodies of a batch, in bytes. A batch must fit into one message of at
     /// most 4 MiB.
     pub const MAX_BATCH_LEN: usize = 1024 * 1024;
-    /// Maximum nesting depth of a body. JSON parsers stop at a depth of 128, and the enclosing
-    /// event adds levels.
-    pub const MAX_DEPTH: usize = 64;
+    /// Maximum nesting depth of the values in a body.
+    pub const MAX_DEPTH: usize = crate::json::MAX_DEPTH;
     /// Maximum length of a correlation id, in bytes.
     pub const MAX_CORRELATION_LEN: usize = 128;
 
