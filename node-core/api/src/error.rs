@@ -9,13 +9,20 @@ mod sentences;
 mod snapshot;
 mod wake;
 
+use std::fmt::Display;
+
 use covey_cluster_logic::{
     call_limits::GuardError, coordination::CoordinationError, market::MarketError,
     questions::QuestionError, schedules::ScheduleError, sessions::SessionError,
     settings::SettingsError, tasks::TaskError, workflows::WorkflowError,
 };
 use covey_node_logic::message::Refusal;
-use covey_types::{Name, NodeId, certificate::Role, event::EventId, secret::SecretName};
+use covey_types::{
+    Name, NodeId,
+    certificate::Role,
+    event::{EventId, Excerpt},
+    secret::SecretName,
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -117,6 +124,10 @@ pub enum ErrorCode {
         name: Option<Name>,
         /// Node that received the call.
         node: NodeId,
+        /// `true` if the call saved a change but no answer, so that its key never runs again.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        #[ts(optional, as = "Option<bool>")]
+        unfinished: bool,
     },
     /// The parameters of a message are too long; the message was not delivered.
     MessageTooLarge,
@@ -204,7 +215,15 @@ pub enum ErrorCode {
     /// The specification of the agent is invalid.
     BadSpec { reason: String },
     /// The value of a field is invalid.
-    BadValue { field: String, value: String },
+    BadValue {
+        field: String,
+        /// Rejected value, or its beginning.
+        value: String,
+        /// Valid values, such as `from 1 to 100`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        limit: Option<String>,
+    },
     /// The invite link is invalid.
     BadLink { reason: String },
     /// Pairing was refused.
@@ -296,7 +315,15 @@ impl ErrorCode {
     /// Returns the cause for a field with an invalid value.
     #[must_use]
     pub fn bad_value(field: &str, value: impl Into<String>) -> Self {
-        Self::BadValue { field: field.to_owned(), value: value.into() }
+        let value = Excerpt::new(&value.into()).into();
+        Self::BadValue { field: field.to_owned(), value, limit: None }
+    }
+
+    /// Returns the cause for a number that is not from `min` to `max`.
+    #[must_use]
+    pub fn out_of_range<T: Display>(field: &str, value: T, min: T, max: T) -> Self {
+        let limit = Some(format!("from {min} to {max}"));
+        Self::BadValue { field: field.to_owned(), value: value.to_string(), limit }
     }
 }
 

@@ -87,6 +87,10 @@ impl VariableOrigins<'_> {
     }
 }
 
+/// Maximum number of variables of a program or service, and of secrets of a stack: as many secrets
+/// as a specification may have. It is checked early, because later steps compare them pairwise.
+pub(crate) const MAX_VARIABLES: usize = 4_096;
+
 /// Turns the credentials of `agent` into secrets, and lists its access.
 ///
 /// # Errors
@@ -101,7 +105,7 @@ pub(crate) fn derive(
 
     let ImportedAgent { spec, secrets, .. } = &mut *agent;
     if let Some(env) = variables_mut(&mut spec.runtime) {
-        let (variable_access, new_secrets) = conceal(spec.name.as_str(), env, origins);
+        let (variable_access, new_secrets) = conceal(spec.name.as_str(), env, origins)?;
         access.extend(variable_access);
         for secret in &new_secrets {
             spec.add_secret(&secret.name);
@@ -253,11 +257,22 @@ pub(crate) fn variables_mut(runtime: &mut Runtime) -> Option<&mut BTreeMap<Strin
 ///
 /// Each secret is named `scope/VARIABLE`. The scope begins with the agent's name, so that an
 /// imported file cannot overwrite another agent's secret.
+///
+/// # Errors
+///
+/// `env` has more than [`MAX_VARIABLES`] variables.
 pub(crate) fn conceal(
     scope: &str,
     env: &mut BTreeMap<String, String>,
     origins: &VariableOrigins<'_>,
-) -> (Vec<ImportAccess>, Vec<ImportedSecret>) {
+) -> Result<(Vec<ImportAccess>, Vec<ImportedSecret>), String> {
+    if env.len() > MAX_VARIABLES {
+        let count = env.len();
+        return Err(format!(
+            "{scope} has {count} environment variables, and the limit is {MAX_VARIABLES}"
+        ));
+    }
+
     let mut access = Vec::new();
     let mut secrets = Vec::new();
 
@@ -286,7 +301,7 @@ pub(crate) fn conceal(
         access.push(ImportAccess::Variable { name, source, is_secret });
     }
 
-    (access, secrets)
+    Ok((access, secrets))
 }
 
 /// Makes a secret of a variable. Returns `None` if a secret cannot have this name or value, or

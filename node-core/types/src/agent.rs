@@ -35,6 +35,7 @@ mod restart;
 mod runtime;
 mod spare;
 mod spec;
+mod start_size;
 mod state;
 mod status;
 mod sync_coverage;

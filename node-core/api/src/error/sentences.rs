@@ -125,7 +125,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             why: format!("Its message is {:?} (code {}).", remote.message, remote.code),
             next: "Check the method and its parameters, and the agent's logs.",
         },
-        ErrorCode::Interrupted { name, node } => Sentences {
+        ErrorCode::Interrupted { unfinished: true, .. } => Sentences {
+            what: "The call took effect in part.",
+            why: "The call saved a change but never finished, so it is not run again.".to_owned(),
+            next: "Check the agent's state, and use a new key for what is left to do.",
+        },
+        ErrorCode::Interrupted { name, node, unfinished: false } => Sentences {
             what: "The outcome of the call is unknown.",
             why: match name {
                 Some(name) => {
@@ -361,9 +366,14 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             why: format!("Covey refused these settings: {reason}."),
             next: "Correct that and try again.",
         },
-        ErrorCode::BadValue { field, value } => Sentences {
+        ErrorCode::BadValue { field, value, limit } => Sentences {
             what: "Nothing was changed.",
-            why: format!("The value {value:?} is not valid for {field}."),
+            why: match limit {
+                Some(limit) => {
+                    format!("The value {value:?} is not valid for {field}: it must be {limit}.")
+                }
+                None => format!("The value {value:?} is not valid for {field}."),
+            },
             next: match field.as_str() {
                 "name" => "Choose a name of 1 to 40 characters, without line breaks.",
                 "key" => "Choose a key of 1 to 64 bytes.",

@@ -203,6 +203,19 @@ impl TaskResponse {
     }
 }
 
+/// Describes the values that a field of [`NewTask`] may have.
+fn valid_range(field: &str) -> String {
+    match field {
+        "method" => format!("1 to {} bytes long", NewTask::MAX_METHOD_LEN),
+        "params" => format!("at most {} bytes long", Tasks::MAX_TEXT),
+        "timeout_ms" => format!("from 1 to {}", NewTask::MAX_TIMEOUT_MS),
+        "attempts" => format!("from 1 to {}", NewTask::MAX_ATTEMPTS),
+        "ttl_ms" => format!("from 1 to {}", NewTask::MAX_TTL_MS),
+        "pay" => "more than 0".to_owned(),
+        _ => "valid for its kind and its submitter".to_owned(),
+    }
+}
+
 /// Error of a task command; nothing changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(tag = "kind", rename_all = "snake_case")]
@@ -234,7 +247,7 @@ pub enum TaskError {
         capacity: usize,
     },
     /// A field of a task is out of range.
-    #[error("the field {field} of a task is out of range")]
+    #[error("the field {field} of a task must be {}", valid_range(field))]
     InvalidField { field: String },
     /// No task with this id was ever accepted.
     #[error("there is no task {task}")]

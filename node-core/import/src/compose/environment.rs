@@ -16,7 +16,7 @@ use super::{
     values::{is_true, text},
 };
 use crate::{
-    access::{self, VariableOrigins},
+    access::{self, MAX_VARIABLES, VariableOrigins},
     files::FileRole,
     plan::{ImportNeed, ImportNoteKind, ImportedSecret, agent_name},
     yaml::Yaml,
@@ -47,11 +47,17 @@ impl ServiceReader<'_> {
         // Move the sensitive variables out of the specification.
         let plain = &self.source.options.plain;
         let origins = VariableOrigins { references: self.variables, sources, plain };
-        let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins);
+        let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins)?;
         self.parts.variables.extend(variables);
         for secret in secrets {
             let source = origins.sources.get(secret.name.variable());
             service.secrets.push(self.parts.add_variable_secret(secret, source));
+        }
+
+        if self.parts.secrets.len() > MAX_VARIABLES {
+            return Err(format!(
+                "the variables of the stack need more than {MAX_VARIABLES} secrets"
+            ));
         }
 
         Ok(())

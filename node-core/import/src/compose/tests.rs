@@ -165,6 +165,28 @@ fn ninety_services_share_the_secrets_of_their_environment_file() {
 }
 
 #[test]
+fn too_many_variables_are_refused_before_they_are_compared() {
+    for (counts, limit) in [
+        ([50_000, 0], "50000 environment variables, and the limit is 4096"),
+        ([4_000, 4_000], "need more than 4096 secrets"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut services = serde_json::Map::new();
+        for (name, count) in ["a", "b"].into_iter().zip(counts) {
+            let lines: Vec<_> = (0..count).map(|line| format!("V{line}=value{line}")).collect();
+            fs::write(folder.path().join(name), lines.join("\n")).unwrap();
+            services.insert(name.to_owned(), json!({ "image": "app", "env_file": name }));
+        }
+        let file = folder.path().join("compose.yaml");
+        fs::write(&file, json!({ "name": "home", "services": services }).to_string()).unwrap();
+
+        let error = plan_file(&file, &ImportOptions::default()).unwrap_err();
+
+        assert!(error.message.contains(limit), "{}", error.message);
+    }
+}
+
+#[test]
 fn hooks_count_towards_the_access_and_the_stop_time() {
     let plan = plan_services(
         "a: { image: a, pre_stop: [{ command: [flush] }],

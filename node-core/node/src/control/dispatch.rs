@@ -282,7 +282,7 @@ pub(super) fn key(text: Option<String>) -> ApiResult<Option<IdempotencyKey>> {
 /// Checks that the number in a field is from 1 to `max`.
 pub(super) fn up_to(field: &str, number: u32, max: u32) -> ApiResult<u32> {
     if !(1..=max).contains(&number) {
-        return Err(ErrorCode::bad_value(field, number.to_string()).into());
+        return Err(ErrorCode::out_of_range(field, number, 1, max).into());
     }
 
     Ok(number)
@@ -292,7 +292,7 @@ pub(super) fn up_to(field: &str, number: u32, max: u32) -> ApiResult<u32> {
 pub(super) fn wait_time(field: &str, ms: u64, max: Duration) -> ApiResult<Duration> {
     let wait = Duration::from_millis(ms);
     if wait > max {
-        return Err(ErrorCode::bad_value(field, ms.to_string()).into());
+        return Err(ErrorCode::out_of_range(field, ms.into(), 0, max.as_millis()).into());
     }
 
     Ok(wait)

@@ -302,7 +302,7 @@ pub(super) async fn wait(control: &Control, request: WaitForName) -> ApiResult<N
 fn check_name_count(count: usize) -> ApiResult<()> {
     match count {
         1..=MAX_NAMES => Ok(()),
-        _ => Err(ErrorCode::bad_value("names", format!("{count} names")).into()),
+        _ => Err(ErrorCode::out_of_range("names", count, 1, MAX_NAMES).into()),
     }
 }
 

@@ -222,7 +222,9 @@ fn invite_ttl(request: &Invite, max_age: Duration) -> ApiResult<Duration> {
         None => INVITE_TTL.min(max_age),
     };
     if ttl.is_zero() || ttl > max_age {
-        return Err(ErrorCode::bad_value("ttl_ms", ttl.as_millis().to_string()).into());
+        return Err(
+            ErrorCode::out_of_range("ttl_ms", ttl.as_millis(), 1, max_age.as_millis()).into()
+        );
     }
 
     Ok(ttl)

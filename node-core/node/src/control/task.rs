@@ -23,7 +23,7 @@ use super::{
     ApiResult, Control, ErrorCode,
     caller::Caller,
     dispatch::{up_to, wait_time},
-    message::reject_reserved_method,
+    message::check_method,
 };
 
 pub use balancer::*;
@@ -217,7 +217,7 @@ fn check_task_count(tasks: Vec<u64>) -> ApiResult<Vec<u64>> {
     if (1..=Tasks::MAX_SUBMISSION).contains(&tasks.len()) {
         return Ok(tasks);
     }
-    Err(ErrorCode::bad_value("tasks", tasks.len().to_string()).into())
+    Err(ErrorCode::out_of_range("tasks", tasks.len(), 1, Tasks::MAX_SUBMISSION).into())
 }
 
 impl NewTaskRequest {
@@ -238,7 +238,7 @@ impl NewTaskRequest {
         let task = NewTask {
             queue: queue(&capabilities)?,
             payload: TaskPayload::Call {
-                method: reject_reserved_method(method)?,
+                method: check_method(method)?,
                 params: if params.is_null() {
                     String::new()
                 } else {

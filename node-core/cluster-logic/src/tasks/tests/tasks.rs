@@ -210,6 +210,35 @@ fn submission_is_accepted_whole_or_not_at_all() {
 }
 
 #[test]
+fn refusal_of_a_field_names_its_limit() {
+    let call = |method_len, params_len| {
+        let payload =
+            TaskPayload::Call { method: "m".repeat(method_len), params: "1".repeat(params_len) };
+        NewTask { payload, ..new_task("a") }
+    };
+
+    for (task, limit) in [
+        (call(1, 40_000), "params of a task must be at most 32768 bytes long"),
+        (call(65, 1), "method of a task must be 1 to 64 bytes long"),
+        (NewTask { attempts: 101, ..new_task("a") }, "from 1 to 100"),
+        (NewTask { timeout_ms: 0, ..new_task("a") }, "from 1 to 2592000000"),
+        (NewTask { ttl_ms: Some(0), ..new_task("a") }, "from 1 to 31536000000"),
+    ] {
+        let error = Tasks::default().check_one(&task).unwrap_err();
+        assert!(error.to_string().ends_with(limit), "{error}");
+    }
+}
+
+#[test]
+fn deep_result_of_an_earlier_version_is_shown_as_text() {
+    let deep = "[".repeat(127) + &"]".repeat(127);
+
+    let shown = TaskValue::Response(deep.clone()).to_json();
+
+    assert_eq!(shown, Some(deep.into()));
+}
+
+#[test]
 fn finished_tasks_are_retained_for_a_while() {
     let mut tasks = Tasks::default();
     let mut ids = Vec::new();

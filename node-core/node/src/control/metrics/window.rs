@@ -69,7 +69,7 @@ fn covering(until: u64, span: u64, step: u64) -> MetricsWindow {
 fn checked_span(span_s: Option<u32>) -> ApiResult<u64> {
     let span = span_s.unwrap_or(DEFAULT_SPAN_S);
     if !(1..=MAX_SPAN_S).contains(&span) {
-        return Err(ErrorCode::bad_value("span_s", span.to_string()).into());
+        return Err(ErrorCode::out_of_range("span_s", span, 1, MAX_SPAN_S).into());
     }
 
     Ok(span.into())

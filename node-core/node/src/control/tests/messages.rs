@@ -23,6 +23,31 @@ async fn methods_reserved_for_nodes_are_refused() {
     }
 }
 
+#[tokio::test]
+async fn refusal_names_the_limit_and_does_not_repeat_a_long_value() {
+    let (_site, control) = lone_node().await;
+    let long = "x".repeat(1 << 20);
+    let deep = (0..100).fold(json!(1), |value, _| json!([value]));
+    let task = |params: &Value| json!({ "capabilities": ["a"], "method": "m", "params": params });
+
+    for (command, arguments, limit) in [
+        ("agent.call", json!({ "name": "a", "method": "m", "params": deep }), "64 levels"),
+        ("task.submit", json!({ "tasks": [task(&deep)] }), "64 levels"),
+        ("agent.call", json!({ "name": "a", "method": long }), "the limit is 256"),
+        ("agent.call", json!({ "name": "a", "method": "m", "timeout_ms": 0 }), "1 to 600000"),
+        ("agent.call", json!({ "name": "a", "method": "m", "key": long }), "1 to 64 bytes"),
+        ("agent.call", json!({ "name": "a", "method": "m", "retry": long }), "expected a boolean"),
+        ("counter.add", json!({ "counter": "c", "by": 1, "key": long }), "1 to 64 bytes"),
+        ("task.list", json!({ "limit": 1_001 }), "from 1 to 1000"),
+    ] {
+        let refusal = control.call(command, arguments).await.unwrap_err();
+
+        let len = serde_json::to_string(&refusal).unwrap().len();
+        assert!(len < 4_096, "{command}, {limit}: {len} bytes");
+        assert!(refusal.to_string().contains(limit), "{command}: {refusal}");
+    }
+}
+
 /// An agent could otherwise run programs on every node.
 #[tokio::test]
 async fn task_for_the_job_queue_is_refused() {
