@@ -11,11 +11,12 @@
 //! # Invariants
 //!
 //! - **C1 Once.** A call is delivered to an agent at most once; it is sent again only if no agent
-//!   received it.
+//!   received it. The exception is a call that asks for retries, which is repeated under its key.
 //! - **C2 Bounded.** A peer has at most [`MAX_SERVED_CALLS`] calls and [`MAX_SERVED_LEN`] bytes in
 //!   progress here, and this node at most [`MAX_AWAITED_CALLS`] there; further calls are rejected
 //!   as busy.
-//! - **C3 Ends.** Every call ends by its deadline, for the caller and on the node that executes it.
+//! - **C3 Ends.** Every call ends by its deadline, for the caller and on the node that executes it,
+//!   and no caller waits for the response of a node that has been declared down.
 //!   The exception is a call with an idempotency key, which the executing node continues until the
 //!   agent answers or ends, so that a retry can get its result.
 //! - **C4 Once by key.** A call that is repeated under its key is not executed again: it gets the

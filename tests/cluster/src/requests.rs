@@ -37,6 +37,7 @@ pub fn agent_call(agent: &str, method: &str, params: Value) -> CallAgent {
         timeout_ms: Some(60_000),
         session: None,
         key: None,
+        retry: false,
         traceparent: None,
     }
 }
@@ -52,6 +53,7 @@ pub fn broadcast_to(capability: &str, method: &str) -> Broadcast {
         timeout_ms: None,
         session: None,
         notice: None,
+        key: None,
     }
 }
 

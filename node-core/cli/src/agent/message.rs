@@ -30,7 +30,8 @@ use crate::{
 
 /// Calls one agent, and prints the response, the delivery of a notice, or a handle for later.
 pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResult<()> {
-    let CallArgs { name, method, params, timeout, session, key, notice, later, trace } = args;
+    let CallArgs { name, method, params, timeout, session, key, retry, notice, later, trace } =
+        args;
 
     let traceparent = match trace {
         // `--trace` with a value continues that trace.
@@ -46,7 +47,7 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
     // Wait longer than the call may take, so that the node can report the call's own timeout.
     let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + RESPONSE_TIMEOUT;
     let timeout_ms = timeout.map(text::millis);
-    let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
+    let call = CallAgent { name, method, params, timeout_ms, session, key, retry, traceparent };
 
     if notice {
         let name = call.name.clone();
@@ -135,6 +136,7 @@ pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -
         timeout_ms: timeout.map(text::millis),
         session: None,
         notice: Some(notice),
+        key: None,
     };
 
     let outcomes = client.request_within(&request, limit).await?;
@@ -177,7 +179,7 @@ fn outcome_row(outcome: &TargetOutcome, names: &NodeNameTable) -> Vec<String> {
 pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliResult<()> {
     match verb {
         TopicVerb::Publish { topic, body } => {
-            let request = Publish { topic, body, timeout_ms: None, session: None };
+            let request = Publish { topic, body, timeout_ms: None, session: None, key: None };
             publish(client, out, &request).await?;
         }
         TopicVerb::Subscribe { topic, agent } => {

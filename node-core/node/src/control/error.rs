@@ -113,7 +113,8 @@ mod tests {
     fn known_computer_is_named_and_an_unknown_one_keeps_its_id() {
         let [studio, stranger] = [1, 2].map(|byte| NodeId([byte; 32]));
         let why = |node| {
-            let error = ApiError::from(ErrorCode::Interrupted { name: None, node });
+            let error =
+                ApiError::from(ErrorCode::Interrupted { name: None, node, unfinished: false });
             error.with_names([(studio, "studio")].into_iter()).why
         };
 

@@ -165,7 +165,7 @@ impl Control {
             Ok(Err(ApiError { cause: ErrorCode::Unauthorized, .. })) => Err(invalid_reply(node)),
             Ok(result) => result,
             Err(_) if entry.tier == ConfirmationLevel::Read => Err(unreachable().into()),
-            Err(_) => Err(ErrorCode::Interrupted { name: None, node }.into()),
+            Err(_) => Err(ErrorCode::Interrupted { name: None, node, unfinished: false }.into()),
         }
     }
 }

@@ -47,6 +47,11 @@ pub struct CallAgent {
     /// minutes, so that a retry does not repeat the call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
+    /// Repeats the call under the same key, until its timeout, if the agent exits or its computer
+    /// is lost. Without `key`, the node makes one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub retry: bool,
     /// W3C trace context. By default, an agent continues the trace of the call that it is handling.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<TraceContext>,
@@ -58,10 +63,10 @@ impl CallAgent {
 
     /// Validates the request, and converts it to a call on behalf of `caller`.
     pub(super) fn into_rpc_call(self, caller: &Caller) -> ApiResult<RpcCall> {
-        let Self { name, method, params, timeout_ms, session, key, traceparent } = self;
+        let Self { name, method, params, timeout_ms, session, key, retry, traceparent } = self;
         let actor = caller.acting_name(session)?;
         let timeout = call_timeout(timeout_ms, caller)?;
-        let method = reject_reserved_method(method)?;
+        let method = check_method(method)?;
 
         let call = RpcCall::new(name, method, encode_params(&params), timeout);
         let trace = traceparent.or(caller.trace);
@@ -69,6 +74,7 @@ impl CallAgent {
             actor,
             origin: Some(caller.origin()),
             key: key.map(Into::into),
+            retry,
             trace,
             ..call
         })
@@ -119,6 +125,9 @@ pub struct Broadcast {
     pub session: Option<Name>,
     /// Sends notifications, which have no reply; default `false`.
     pub notice: Option<bool>,
+    /// Idempotency key of the message to each agent, as in `agent.call`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
 }
 
 /// Outcome for one of many agents: either `answer` or `error`.
@@ -196,7 +205,8 @@ pub(super) async fn broadcast(
     caller: &Caller,
     request: Broadcast,
 ) -> ApiResult<Vec<TargetOutcome>> {
-    let Broadcast { names, capabilities, method, params, timeout_ms, session, notice } = request;
+    let Broadcast { names, capabilities, method, params, timeout_ms, session, notice, key } =
+        request;
     let actor = caller.acting_name(session)?;
     let timeout = call_timeout(timeout_ms, caller)?;
 
@@ -214,14 +224,21 @@ pub(super) async fn broadcast(
         }
     };
 
-    let method: Arc<str> = reject_reserved_method(method)?.into();
+    let method: Arc<str> = check_method(method)?.into();
     let params = encode_params(&params);
     let expects_response = !notice.unwrap_or(false);
+    let key: Option<Arc<str>> = key.map(Into::into);
 
     let _waiting = caller.begin_wait();
     send_to_all(caller, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
-        RpcCall { actor: actor.clone(), expects_response, trace: caller.trace, ..call }
+        RpcCall {
+            actor: actor.clone(),
+            key: key.clone(),
+            expects_response,
+            trace: caller.trace,
+            ..call
+        }
     })
     .await
 }
@@ -294,10 +311,8 @@ fn to_call_answer(reply: &CallReply) -> ApiResult<CallAnswer> {
 
     let text: &[u8] = if reply.value.is_empty() { b"null" } else { &reply.value };
 
-    // Parsing should not fail, because the runner has already rejected any output of an agent that
-    // is not JSON.
-    let value = serde_json::from_slice(text).map_err(|error| {
-        let message = format!("an answer that is no JSON: {error}");
+    let value = covey_types::json::parse(text).map_err(|error| {
+        let message = format!("the answer cannot be read: {error}");
         ErrorCode::AgentError { remote: RemoteError { code: PARSE_ERROR, message, data: None } }
     })?;
 
@@ -309,14 +324,23 @@ fn call_timeout(timeout_ms: Option<u64>, caller: &Caller) -> ApiResult<Duration>
     let default = caller.settings.values().call_timeout;
     let timeout = timeout_ms.map_or(default, Duration::from_millis);
     if timeout.is_zero() || timeout > CallAgent::MAX_TIMEOUT {
-        return Err(ErrorCode::bad_value("timeout_ms", timeout.as_millis().to_string()).into());
+        let max_ms = CallAgent::MAX_TIMEOUT.as_millis();
+        return Err(ErrorCode::out_of_range("timeout_ms", timeout.as_millis(), 1, max_ms).into());
     }
 
     Ok(timeout)
 }
 
-/// Rejects methods that are reserved for nodes.
-pub(super) fn reject_reserved_method(method: String) -> ApiResult<String> {
+/// Rejects methods that are too long, or reserved for nodes.
+pub(super) fn check_method(method: String) -> ApiResult<String> {
+    /// Maximum length in bytes: twice that of the name of an MCP tool. Counters, traces and rate
+    /// limits all keep copies of a method's name.
+    const MAX_LEN: usize = 256;
+
+    if method.len() > MAX_LEN {
+        let reason = format!("the method has {} bytes, and the limit is {MAX_LEN}", method.len());
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
     if is_reserved(&method) {
         let reason = format!("only nodes send {method:?}");
         return Err(ErrorCode::BadArguments { reason }.into());

@@ -31,6 +31,9 @@ pub struct RpcCall {
     /// Idempotency key: a repeated call gets the first response, which the agent's node remembers
     /// for a while. [`RpcCall::MAX_KEY_LEN`] bytes at most.
     pub key: Option<Arc<str>>,
+    /// `true` to repeat an interrupted call under its key until the timeout ends. Without a `key`,
+    /// the call gets a random one.
+    pub retry: bool,
     /// `false` for a notification, which completes with an empty value once the agent's mailbox has
     /// accepted the message.
     pub expects_response: bool,
@@ -60,6 +63,7 @@ impl RpcCall {
             actor: None,
             origin: None,
             key: None,
+            retry: false,
             expects_response: true,
             signed: false,
             trace: None,

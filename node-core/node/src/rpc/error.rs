@@ -28,12 +28,15 @@ pub enum AgentCallError {
         /// Last known node of the agent.
         node: Option<NodeId>,
     },
-    /// The connection was lost after the call was sent.
+    /// The connection was lost, or the node was declared down, after the call was sent.
     #[error("the connection to {node:?} was lost before the answer came")]
     Lost { node: NodeId },
     /// The agent ended during the call.
     #[error("{name} ended before it answered")]
     Crashed { name: Name, node: NodeId },
+    /// An earlier call under the same key saved a change, but no answer. Retries fail the same way.
+    #[error("the call saved a change but never finished, so it is not run again")]
+    Unfinished { name: Name, node: NodeId },
     /// The response did not arrive in time.
     #[error("{name} did not answer in time")]
     TimedOut { name: Name, node: NodeId },
@@ -83,6 +86,7 @@ impl AgentCallError {
         match self {
             Self::Lost { .. }
             | Self::Crashed { .. }
+            | Self::Unfinished { .. }
             | Self::TimedOut { .. }
             | Self::Agent { .. }
             | Self::AnswerTooBig
@@ -98,6 +102,12 @@ impl AgentCallError {
             | Self::Refused
             | Self::TooBig => false,
         }
+    }
+
+    /// Returns `true` if the agent or its node was lost during the call, so that another instance
+    /// may still answer a retry.
+    pub(super) fn is_interruption(&self) -> bool {
+        matches!(self, Self::Lost { .. } | Self::Crashed { .. })
     }
 
     /// Size of the agent's error in bytes; zero for other errors.
@@ -128,6 +138,7 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
         // These errors do not count against the agent. After `Lost`, for example, the agent's node
         // is gone, and the agent is about to fail over.
         AgentCallError::Lost { .. }
+        | AgentCallError::Unfinished { .. }
         | AgentCallError::Unknown { .. }
         | AgentCallError::Stopped { .. }
         | AgentCallError::Busy { .. }
@@ -172,6 +183,9 @@ pub enum RpcFault {
     },
     /// A different call already used the idempotency key; the call was not executed.
     KeyReused,
+    /// An earlier call under the same key saved a change, but no answer; the call was not executed
+    /// again.
+    Unfinished,
 }
 
 impl RpcFault {
@@ -193,6 +207,7 @@ impl RpcFault {
             Self::Refused => AgentCallError::Refused,
             Self::TooBig => AgentCallError::AnswerTooBig,
             Self::Crashed => AgentCallError::Crashed { name: name.clone(), node },
+            Self::Unfinished => AgentCallError::Unfinished { name: name.clone(), node },
             Self::TimedOut => AgentCallError::TimedOut { name: name.clone(), node },
             Self::Agent { code, message, data } => AgentCallError::Agent { code, message, data },
             Self::NotJson => AgentCallError::NotJson,

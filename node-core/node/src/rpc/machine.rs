@@ -13,12 +13,13 @@ use std::{
 
 use bytes::Bytes;
 use covey_cluster_logic::call_limits::BreakerChange;
-use covey_node_logic::outbox::Route;
-use covey_os::task::TaskSet;
+use covey_node_logic::outbox::{Detours, Route};
+use covey_os::{entropy, task::TaskSet};
 use covey_types::{
     Epoch, Name, NodeId,
     agent::TaskPriority,
     certificate::{NodeSignature, Role},
+    ids::hex,
 };
 use ed25519_dalek::SigningKey;
 use futures::future::BoxFuture;
@@ -27,7 +28,7 @@ use tokio::{
     runtime::Handle,
     sync::{mpsc, oneshot, watch},
     task::coop::consume_budget,
-    time::{Instant, timeout_at},
+    time::{Instant, sleep, timeout_at},
 };
 
 use super::{
@@ -36,7 +37,7 @@ use super::{
     counts::CallCounter,
     error,
     frame::{self, FrameHead},
-    link::{PeerLink, PeerResponse},
+    link::{PeerLink, PeerResponse, PendingCall},
     queries::QueryHandler,
     serve::CallTimeouts,
     window::KeyWindow,
@@ -84,6 +85,12 @@ pub(crate) type MessageCounts = BTreeMap<NodeId, (u64, u64)>;
 
 /// Extra time for the transfer of a response, beyond the agent's timeout.
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
+
+/// Pause before the first retry of an interrupted call; each further pause is twice as long. The
+/// call itself may be what crashes the agent, and each crash also interrupts other callers.
+const FIRST_RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// Longest pause between retries: about the time that a failover takes.
+const MAX_RETRY_PAUSE: Duration = Duration::from_secs(10);
 
 /// Response, with the signature of its node if requested.
 struct SignedValue {
@@ -138,6 +145,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         // loop of such calls does not starve other tasks.
         consume_budget().await;
 
+        if call.retry && call.key.is_none() {
+            let random: [u8; 16] =
+                entropy::bytes().map_err(|_| AgentCallError::Busy { name: call.name.clone() })?;
+            call.key = Some(hex(&random).into());
+        }
+
         let counted = call
             .origin
             .take()
@@ -164,7 +177,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             .map_err(Box::new)?;
         self.publish_breaker_change(&call.name, breaker_change);
 
-        let result = self.execute(call, deadline).await;
+        let result = match self.execute(call, deadline).await {
+            Err(error) if call.retry && error.is_interruption() => {
+                self.retry(call, error, deadline).await
+            }
+            result => result,
+        };
         let end = Instant::now();
         let breaker_change = permit.finish(error::outcome(&result), end);
         self.publish_breaker_change(&call.name, breaker_change);
@@ -221,6 +239,35 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 }
             }
         }
+    }
+
+    /// Repeats a call after `interruption`, until its outcome is known or `deadline` has come.
+    fn retry<'a>(
+        &'a self,
+        call: &'a RpcCall,
+        mut interruption: AgentCallError,
+        deadline: Instant,
+    ) -> BoxFuture<'a, Result<(SignedValue, Route), AgentCallError>> {
+        Box::pin(async move {
+            let mut pause = FIRST_RETRY_PAUSE;
+            while Instant::now() + pause < deadline {
+                tracing::debug!(agent = %call.name, error = %interruption, ?pause, "retrying a call");
+                sleep(pause).await;
+                pause = MAX_RETRY_PAUSE.min(2 * pause);
+
+                match self.execute(call, deadline).await {
+                    Err(error) if error.is_interruption() => interruption = error,
+                    // A new instance gets the calls of all who waited for it at once.
+                    Err(AgentCallError::Busy { .. }) => {}
+                    // Such an error would tell the caller that the call has had no effect, which
+                    // is true only of the last attempt.
+                    Err(error) if !error.may_have_run() => break,
+                    result => return result,
+                }
+            }
+
+            Err(interruption)
+        })
     }
 
     /// Tells all peers that an agent's circuit breaker has changed state. This is best effort: a
@@ -303,12 +350,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             self.shared.transport.send(node, frame).ok()?;
             link.sent.fetch_add(1, Ordering::Relaxed);
 
-            let response = tokio::select! {
-                response = timeout_at(Instant::now() + timeout, &mut pending.response) => response,
-                () = self.shared.transport.until_lost(node) => return None,
-            };
-            match response {
-                Ok(Ok(PeerResponse::Value(value, _))) => Some(value),
+            match timeout_at(Instant::now() + timeout, self.response(node, &mut pending)).await {
+                Ok(Some(PeerResponse::Value(value, _))) => Some(value),
                 _ => None,
             }
         })
@@ -371,7 +414,14 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let mut pending = link.open().ok_or_else(busy)?;
         let frame = frame::encode(&head(pending.id), body).ok_or_else(busy)?;
 
-        match self.shared.transport.send(node, frame) {
+        // The connection to a member that lost power stays open, and swallows what is sent. This
+        // check follows `open`, so that a later verdict finds the request pending.
+        let sent = if self.shared.routes.is_down(node) {
+            Err(UnsentReason::NotConnected)
+        } else {
+            self.shared.transport.send(node, frame)
+        };
+        match sent {
             Ok(()) => {}
             Err(UnsentReason::Busy) => return Err(busy()),
             Err(UnsentReason::NotConnected) => {
@@ -386,12 +436,22 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
         link.sent.fetch_add(1, Ordering::Relaxed);
 
-        match timeout_at(deadline, &mut pending.response).await {
-            Ok(Ok(response)) => Ok(response),
-            Ok(Err(_closed)) => Err(FailedAttempt::Permanent(AgentCallError::Lost { node })),
+        match timeout_at(deadline, self.response(node, &mut pending)).await {
+            Ok(Some(response)) => Ok(response),
+            Ok(None) => Err(FailedAttempt::Permanent(AgentCallError::Lost { node })),
             Err(_elapsed) => {
                 Err(FailedAttempt::Permanent(AgentCallError::TimedOut { name: name.clone(), node }))
             }
+        }
+    }
+
+    /// Waits for the response to a request; `None` once `node` is disconnected, down, asleep or has
+    /// left.
+    async fn response(&self, node: NodeId, pending: &mut PendingCall) -> Option<PeerResponse> {
+        tokio::select! {
+            biased;
+            response = &mut pending.response => response.ok(),
+            () = self.shared.transport.until_lost(node) => None,
         }
     }
 
@@ -485,6 +545,18 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             .guard
             .on_route(name, previous_node, route.map(|route| route.node));
         self.publish_breaker_change(name, change);
+    }
+
+    /// Replaces the silent members and the spares, and fails the pending requests to each member
+    /// that has just been declared down. Returns the members that are no longer down.
+    pub(crate) fn set_detours(&self, detours: Detours) -> Vec<NodeId> {
+        let down = detours.down.clone();
+        let previous = self.shared.routes.set_detours(detours);
+
+        for peer in down.difference(&previous.down) {
+            self.link(*peer).fail_pending();
+        }
+        previous.down.difference(&down).copied().collect()
     }
 
     /// Fails all pending requests to `peer`, whose connection was lost.

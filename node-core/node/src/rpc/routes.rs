@@ -71,9 +71,9 @@ impl Routes {
         }
     }
 
-    /// Replaces the silent members and the spares.
-    pub(crate) fn set_detours(&self, detours: Detours) {
-        *self.detours.write() = detours;
+    /// Replaces the silent members and the spares, and returns the previous ones.
+    pub(crate) fn set_detours(&self, detours: Detours) -> Detours {
+        std::mem::replace(&mut self.detours.write(), detours)
     }
 
     /// Returns the replicas of `service` that have a route, in the order of their numbers.

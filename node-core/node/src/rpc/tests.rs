@@ -11,7 +11,7 @@ use covey_cluster_logic::{
     call_limits::{GuardError, Quota, QuotaRequest, QuotaState, TokenGrant},
     settings::Values,
 };
-use covey_node_logic::outbox::Route;
+use covey_node_logic::outbox::{Detours, Route};
 use covey_types::{
     Epoch, Name, NodeId, Wall,
     agent::{LogFilter, LogLine, LogStream},
@@ -20,7 +20,11 @@ use covey_types::{
 };
 use ed25519_dalek::SigningKey;
 use futures::future::{BoxFuture, join_all};
-use tokio::{sync::mpsc, task::unconstrained};
+use tokio::{
+    sync::{mpsc, watch},
+    task::{JoinHandle, unconstrained},
+    time::{Instant, sleep},
+};
 
 use super::*;
 use crate::call_limits::{Guard, Rules, TokenSource};
@@ -164,6 +168,137 @@ async fn lost_connection_ends_the_calls_that_wait() {
     assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Lost { node: B }));
 }
 
+/// The connection stays open, as after a power loss. The second call is that of a task's attempt.
+#[tokio::test(start_paused = true)]
+async fn calls_and_attempts_end_when_their_node_is_declared_down() {
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let handling_timeout = Some(Duration::from_mins(2));
+    let plain = pair.a.begin(call("echo", "never")).await;
+    let attempt = pair
+        .a
+        .begin(RpcCall { handling_timeout, ..keyed("never", "task") })
+        .await;
+    let declared_at = Instant::now();
+
+    pair.a.rpc.set_detours(down(B));
+
+    for pending_call in [plain, attempt] {
+        assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Lost { node: B }));
+    }
+    assert_eq!(declared_at.elapsed(), Duration::ZERO);
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_ends_when_its_node_sleeps_or_has_left() {
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let pending_call = pair.a.begin(call("echo", "never")).await;
+
+    pair.a.cable.is_peer_lost.send_replace(true);
+
+    assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Lost { node: B }));
+}
+
+/// A name that consensus has granted keeps its route until its lease expires.
+#[tokio::test(start_paused = true)]
+async fn call_is_not_sent_to_a_node_that_is_down() {
+    let mut pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    pair.a.rpc.set_detours(down(B));
+
+    let pending_call = pair.a.begin(call("echo", "echo")).await;
+
+    let request = pair.a.route_requests.try_recv().unwrap();
+    assert_eq!(request.after, PreviousAttempt::NotConnected(route(B, 1)));
+    assert_eq!(pair.a.rpc.counts()[&B], (0, 0));
+    assert_eq!(pair.a.rpc.set_detours(Detours::default()), [B]);
+    request.answer(Ok(route(B, 1)));
+    assert_eq!(pending_call.await.unwrap().unwrap().node, B);
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_follows_a_failover_under_the_same_key() {
+    for own_key in [None, Some("order-7")] {
+        let Pair { mut a, b } = Pair::new();
+        b.agents.run("echo", 1);
+        a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+        let key = own_key.map(Into::into);
+        let pending_call = a.begin(RpcCall { key, retry: true, ..call("echo", "later") }).await;
+
+        a.rpc.set_detours(down(B));
+        a.agents.run("echo", 2);
+        a.route_requests.recv().await.unwrap().answer(Ok(route(A, 2)));
+
+        assert_eq!(pending_call.await.unwrap().unwrap().node, A);
+        let [first] = &b.agents.keys()[..] else {
+            panic!("{:?}", b.agents.keys())
+        };
+        assert_eq!(a.agents.keys(), std::slice::from_ref(first));
+        assert!(own_key.is_none_or(|key| **first == *key), "{first}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_after_a_broken_connection_joins_the_first_execution() {
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let first = pair.a.begin(RpcCall { retry: true, ..call("echo", "later") }).await;
+    let second = pair.a.begin(RpcCall { retry: true, ..call("echo", "later") }).await;
+
+    pair.a.rpc.disconnected(B);
+
+    first.await.unwrap().unwrap();
+    second.await.unwrap().unwrap();
+    assert_eq!(pair.b.agents.keys().len(), 2, "each call has its own key, and runs once");
+}
+
+/// Within five seconds, retries follow pauses of 0.1, 0.2, 0.4, 0.8 and 1.6 seconds.
+#[tokio::test(start_paused = true)]
+async fn call_that_crashes_its_agent_is_retried_on_request_and_with_backoff() {
+    for (retry, deliveries) in [(false, 1), (true, 6)] {
+        let pair = Pair::new();
+        pair.b.agents.run("echo", 1);
+        pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+
+        let result = pair.a.rpc.call(RpcCall { retry, ..keyed("crash", "one") }).await;
+
+        assert_eq!(result, Err(AgentCallError::Crashed { name: name("echo"), node: B }));
+        assert_eq!(pair.b.agents.keys().len(), deliveries);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unfinished_call_and_error_of_the_agent_are_not_retried() {
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let retried = |method| pair.a.rpc.call(RpcCall { retry: true, ..call("echo", method) });
+
+    let unfinished = retried("unfinished").await.unwrap_err();
+    let refusal = retried("break").await.unwrap_err();
+
+    assert_eq!(unfinished, AgentCallError::Unfinished { name: name("echo"), node: B });
+    assert!(matches!(refusal, AgentCallError::Agent { .. }), "{refusal}");
+    assert_eq!(pair.a.rpc.counts()[&B], (2, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_that_reaches_no_agent_reports_the_interruption() {
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+    let pending_call = pair.a.begin(RpcCall { retry: true, ..call("echo", "never") }).await;
+
+    pair.a.rpc.set_detours(down(B));
+
+    assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Lost { node: B }));
+}
+
 #[tokio::test]
 async fn call_to_a_node_that_is_not_connected_waits_for_a_better_route() {
     let mut pair = Pair::new();
@@ -276,7 +411,7 @@ async fn flood_of_one_peer_is_refused_as_busy() {
     let error = rpc.call(call("other", "echo")).await.unwrap_err();
 
     assert_eq!(error, AgentCallError::Busy { name: name("other") });
-    flood.iter().for_each(tokio::task::JoinHandle::abort);
+    flood.iter().for_each(JoinHandle::abort);
 }
 
 #[tokio::test]
@@ -603,7 +738,18 @@ impl TokenSource for NoTokenSource {
 struct Side {
     rpc: Rpc<FakeAgents, Cable>,
     agents: FakeAgents,
+    cable: Cable,
     route_requests: mpsc::Receiver<RouteRequest>,
+}
+
+impl Side {
+    /// Starts a call, and returns once it can make no more progress. Requires paused time.
+    async fn begin(&self, call: RpcCall) -> JoinHandle<Result<CallReply, AgentCallError>> {
+        let rpc = self.rpc.clone();
+        let pending_call = tokio::spawn(async move { rpc.call(call).await });
+        sleep(Duration::from_millis(1)).await;
+        pending_call
+    }
 }
 
 /// Two nodes, connected by a `Cable` in each direction.
@@ -623,11 +769,11 @@ impl Pair {
             let parts = (agents.clone(), cable.clone());
             let rpc = Rpc::new(id, identity, parts.0, parts.1, Arc::default(), sender, guard);
             rpc.set_roles([(A, Role::Worker), (B, Role::Worker)].into());
-            cable.0.set((id, peer, OnceLock::new())).ok().unwrap();
-            Side { rpc, agents, route_requests }
+            cable.end.set((id, peer, OnceLock::new())).ok().unwrap();
+            Side { rpc, agents, cable: cable.clone(), route_requests }
         });
         for (cable, end) in [(&cables[0], &b), (&cables[1], &a)] {
-            cable.0.get().unwrap().2.set(end.rpc.clone()).ok().unwrap();
+            cable.end.get().unwrap().2.set(end.rpc.clone()).ok().unwrap();
         }
         Self { a, b }
     }
@@ -638,11 +784,14 @@ type CableEnd = (NodeId, NodeId, OnceLock<Rpc<FakeAgents, Cable>>);
 
 /// Transport that delivers frames to the peer's RPC layer synchronously.
 #[derive(Clone, Default)]
-struct Cable(Arc<OnceLock<CableEnd>>);
+struct Cable {
+    end: Arc<OnceLock<CableEnd>>,
+    is_peer_lost: watch::Sender<bool>,
+}
 
 impl FrameTransport for Cable {
     fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason> {
-        let (own_id, peer, peer_rpc) = self.0.get().unwrap();
+        let (own_id, peer, peer_rpc) = self.end.get().unwrap();
         if to != *peer {
             return Err(UnsentReason::NotConnected);
         }
@@ -650,8 +799,12 @@ impl FrameTransport for Cable {
         Ok(())
     }
 
-    fn until_lost(&self, _: NodeId) -> impl Future<Output = ()> + Send {
-        std::future::pending()
+    async fn until_lost(&self, _: NodeId) {
+        self.is_peer_lost
+            .subscribe()
+            .wait_for(|is_lost| *is_lost)
+            .await
+            .unwrap();
     }
 }
 
@@ -670,6 +823,12 @@ impl FakeAgents {
     fn run(&self, agent: &str, epoch: u64) {
         self.instances.lock().unwrap().insert(name(agent), Epoch(epoch));
     }
+
+    /// Returns the idempotency keys of the delivered messages.
+    fn keys(&self) -> Vec<Arc<str>> {
+        let delivered = self.delivered.lock().unwrap();
+        delivered.iter().filter_map(|message| message.key.clone()).collect()
+    }
 }
 
 impl Agents for FakeAgents {
@@ -677,7 +836,7 @@ impl Agents for FakeAgents {
         &self,
         (name, epoch): (&Name, Epoch),
         message: AgentMessage,
-        deadline: tokio::time::Instant,
+        deadline: Instant,
     ) -> Result<Bytes, RpcFault> {
         let is_running = self.instances.lock().unwrap().get(name) == Some(&epoch);
         if is_running {
@@ -688,20 +847,22 @@ impl Agents for FakeAgents {
             _ if !message.expects_response => Ok(Bytes::new()),
             "echo" => Ok(message.params),
             "later" => {
-                tokio::time::sleep(Duration::from_secs(3)).await;
+                sleep(Duration::from_secs(3)).await;
                 Ok(message.params)
             }
             "waits" => {
-                let begin_time = tokio::time::Instant::now() + Duration::from_secs(8);
+                let begin_time = Instant::now() + Duration::from_secs(8);
                 tokio::time::sleep_until(begin_time.min(deadline)).await;
                 if deadline < begin_time {
                     return Err(RpcFault::Busy);
                 }
                 message.begun.unwrap().send_replace(true);
-                tokio::time::sleep(Duration::from_secs(3)).await;
+                sleep(Duration::from_secs(3)).await;
                 Ok(message.params)
             }
             "never" => std::future::pending().await,
+            "crash" => Err(RpcFault::Crashed),
+            "unfinished" => Err(RpcFault::Unfinished),
             "break" => {
                 Err(RpcFault::Agent { code: 1, message: "broken".to_owned(), data: Bytes::new() })
             }
@@ -741,6 +902,10 @@ fn name(name: &str) -> Name {
 
 fn route(node: NodeId, epoch: u64) -> Route {
     Route { node, epoch: Epoch(epoch), token: None }
+}
+
+fn down(node: NodeId) -> Detours {
+    Detours { down: [node].into(), ..Detours::default() }
 }
 
 fn call(agent: &str, method: &str) -> RpcCall {

@@ -242,7 +242,8 @@ impl KeyedExecution {
                 | RpcFault::NotJson
                 | RpcFault::Crashed
                 | RpcFault::TimedOut
-                | RpcFault::KeyReused,
+                | RpcFault::KeyReused
+                | RpcFault::Unfinished,
             ) => false,
         };
 

@@ -553,7 +553,9 @@ impl RepeatedCall {
                 message.truncate(message.floor_char_boundary(MAX_ERROR_LEN));
                 Some(ParticipantFailure::Declined { message })
             }
-            AgentCallError::Stopped { .. } => Some(ParticipantFailure::Gone),
+            AgentCallError::Stopped { .. } | AgentCallError::Unfinished { .. } => {
+                Some(ParticipantFailure::Gone)
+            }
             // The call is not repeated, because the agent may have spent its part of the budget
             // already.
             AgentCallError::TimedOut { .. } if self.has_budget => Some(ParticipantFailure::Silent),

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use covey_cluster_logic::tasks::{AttemptEnd, Settlement, TaskCall, TaskValue};
-use covey_types::DurationExt as _;
+use covey_types::{DurationExt as _, json};
 
 use crate::{
     messages::Messages,
@@ -80,6 +80,11 @@ async fn submitter(messages: &Messages, task_call: &TaskCall) -> Option<CallOrig
 fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
     let error = match result {
         Ok(CallReply { value, took, .. }) => {
+            if let Err(error) = json::parse(&value) {
+                let reason = format!("the result cannot be read: {error}");
+                return Some(AttemptEnd::Failed { reason });
+            }
+
             let took_us = took.saturating_micros();
             return Some(match String::from_utf8(value.into()) {
                 Ok(json) => AttemptEnd::Done { value: TaskValue::Response(json), took_us },
@@ -94,6 +99,7 @@ fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> 
         AgentCallError::NodeStopped => return None,
         // Another attempt would fail in the same way.
         AgentCallError::Agent { .. }
+        | AgentCallError::Unfinished { .. }
         | AgentCallError::TooBig
         | AgentCallError::NotJson
         | AgentCallError::KeyReused { .. }
@@ -117,7 +123,7 @@ fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> 
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{Name, NodeId};
+    use covey_types::{Epoch, Name, NodeId};
 
     use super::*;
 
@@ -137,5 +143,32 @@ mod tests {
         assert!(is_late(AgentCallError::Lost { node }));
         assert_eq!(attempt_end(Err(AgentCallError::AnswerTooBig)), Some(AttemptEnd::TooLong));
         assert_eq!(attempt_end(Err(AgentCallError::NodeStopped)), None);
+    }
+
+    #[test]
+    fn result_that_cannot_be_shown_fails_its_task() {
+        let end = |value: String| {
+            let (node, epoch, took) = (NodeId([1; 32]), Epoch(1), Duration::ZERO);
+            attempt_end(Ok(CallReply { value: value.into(), node, epoch, took, signature: None }))
+        };
+        let nested = |levels| "[".repeat(levels) + &"]".repeat(levels);
+
+        assert!(matches!(end(nested(64)), Some(AttemptEnd::Done { .. })));
+        for (value, cause) in [(nested(65), "more than 64 levels"), ("1e999".to_owned(), "range")] {
+            let Some(AttemptEnd::Failed { reason }) = end(value) else {
+                panic!("{cause}")
+            };
+            assert!(reason.contains(cause), "{reason}");
+        }
+    }
+
+    #[test]
+    fn task_that_saved_a_change_without_finishing_is_not_retried() {
+        let error =
+            AgentCallError::Unfinished { name: Name::new("a").unwrap(), node: NodeId([1; 32]) };
+
+        let end = attempt_end(Err(error.clone()));
+
+        assert_eq!(end, Some(AttemptEnd::Failed { reason: error.to_string() }));
     }
 }

@@ -12,6 +12,7 @@ use crate::{args::json, text::parse_span};
   covey agent call adder add '{\"by\": 2}'
   covey agent call greeter greet '{\"name\": \"Ada\"}' --timeout 5s
   covey agent call mailer send '{\"to\": \"ada\"}' --key order-17
+  covey agent call adder add '{\"by\": 2}' --retry --timeout 2m
   covey agent call sorter sort --later
   covey agent call greeter greet --trace")]
 pub(crate) struct CallArgs {
@@ -32,6 +33,9 @@ pub(crate) struct CallArgs {
     /// Make retries safe: a second call with this key gets the same response, and doesn't run again
     #[arg(long)]
     pub(crate) key: Option<String>,
+    /// Repeat the call with the same key until the timeout, if the agent exits or its computer fails
+    #[arg(long)]
+    pub(crate) retry: bool,
     /// Only deliver the message, and don't wait for a response
     #[arg(long, conflicts_with = "later")]
     pub(crate) notice: bool,

@@ -298,9 +298,14 @@ impl From<AgentCallError> for ApiError {
             AgentCallError::Unreachable { node: Some(node), .. } => {
                 ErrorCode::Unreachable { target: format!("computer {}", node.short()) }
             }
-            AgentCallError::Lost { node } => ErrorCode::Interrupted { name: None, node },
+            AgentCallError::Lost { node } => {
+                ErrorCode::Interrupted { name: None, node, unfinished: false }
+            }
             AgentCallError::Crashed { name, node } => {
-                ErrorCode::Interrupted { name: Some(name), node }
+                ErrorCode::Interrupted { name: Some(name), node, unfinished: false }
+            }
+            AgentCallError::Unfinished { name, node } => {
+                ErrorCode::Interrupted { name: Some(name), node, unfinished: true }
             }
             AgentCallError::TimedOut { .. } => ErrorCode::NoAnswer,
             AgentCallError::Busy { name } => ErrorCode::Busy { name },
@@ -309,7 +314,7 @@ impl From<AgentCallError> for ApiError {
             AgentCallError::TooBig => ErrorCode::MessageTooLarge,
             AgentCallError::AnswerTooBig => ErrorCode::AnswerTooLarge,
             AgentCallError::Agent { code, message, data } => {
-                let data = serde_json::from_slice(&data).unwrap_or(None);
+                let data = covey_types::json::parse(&data).ok().filter(|data| !data.is_null());
                 ErrorCode::AgentError { remote: RemoteError { code, message, data } }
             }
             AgentCallError::NotJson | AgentCallError::BadKey => {
