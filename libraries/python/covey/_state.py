@@ -6,12 +6,13 @@ import dataclasses
 import sys
 import threading
 from collections import deque
-from typing import Any, Callable, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from . import _json
 from ._connection import handling
-from ._heaps import track_heaps
-from ._tree import Tree
+
+if TYPE_CHECKING:
+    from ._tree import Tree
 
 T = TypeVar("T")
 
@@ -32,8 +33,13 @@ class State(Generic[T]):
         # Refuses now what could not be restored after a failover.
         _json.schema(kind)
         _json.encode(self._value)
-        track_heaps()
 
+        # Agents without a state start sooner without these modules.
+        from ._heaps import track_heaps
+        from ._tree import Tree
+
+        track_heaps()
+        self._make_tree = Tree
         self._mutex = threading.Lock()
         self._save: Save | None = None
         # Made by the restore or the first block.
@@ -64,7 +70,7 @@ class State(Generic[T]):
             raise RuntimeError("the state is in use: don't call, await or nest inside its block")
 
         try:
-            tree = self._tree = self._tree or Tree(self._value, {}, None)
+            tree = self._tree = self._tree or self._make_tree(self._value, {}, None)
             tree.owner = threading.get_ident()
             if tree.watched:
                 self._catch_up(tree)
@@ -149,7 +155,7 @@ class State(Generic[T]):
             else:
                 unknown.setdefault(id(value), _json.UnknownFields(value, {})).fields[name] = item
 
-        self._tree = Tree(value, unknown, stored)
+        self._tree = self._make_tree(value, unknown, stored)
 
 
 def _set_field(record: Any, name: str, value: Any) -> None:
