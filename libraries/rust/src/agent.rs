@@ -10,6 +10,7 @@ use crate::{
     client::{Client, decode},
     error::Result,
     panics, params,
+    state::Kept,
 };
 
 /// Handler of a message. It returns a panic as an error.
@@ -26,8 +27,7 @@ pub struct Agent {
     pub(crate) descriptions: Vec<String>,
     pub(crate) topics: BTreeMap<String, Handler>,
     pub(crate) background: Vec<BackgroundTask>,
-    /// Signals changes of the kept state; `None` for an agent without state.
-    pub(crate) state_changes: Option<&'static tokio::sync::Notify>,
+    pub(crate) state: Option<&'static dyn Kept>,
     /// Method or topic that got a second handler, which prevents the start.
     pub(crate) duplicate: Option<String>,
 }

@@ -10,6 +10,7 @@ use crate::{
     client::{Client, decode, millis},
     error::{Error, Result, text},
     locked,
+    random::random_hex,
 };
 
 /// Errors after which no agent has seen the call, so that another may take it.
@@ -81,15 +82,26 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// If the name of the topic is invalid, or the message is too large.
+    /// If the name of the topic is invalid, or the message is too large. Also if a subscriber could
+    /// not take the message; the others have still got it.
     pub async fn publish(&self, topic: &str, body: impl Serialize) -> Result<usize> {
         #[derive(Deserialize)]
         struct Published {
             delivered: usize,
+            #[serde(default)]
+            failed: Vec<Outcome>,
         }
 
         let request = json!({ "topic": topic, "body": serde_json::to_value(body)? });
         let published: Published = self.request("topic.publish", request).await?;
+
+        for Outcome { name, error, .. } in published.failed {
+            // A subscriber that crashes or loses its computer must not take its publishers along.
+            let error = Error::from_api(&error).in_call(&name, "topic.message");
+            if error.code() != "interrupted" {
+                return Err(error);
+            }
+        }
         Ok(published.delivered)
     }
 
@@ -103,23 +115,35 @@ impl Client {
     ) -> Result<R> {
         let start = Instant::now();
         let patience = target.timeout.unwrap_or(SEARCH_TIMEOUT);
+        let is_retried = target.is_retried && command == "agent.call";
         let (mut name, mut fallbacks) = match target.address {
             Address::Name(name) => (name, Vec::new()),
-            Address::Capability(_) if target.key.is_some() => {
-                let message = "a key needs a name, because a retry must reach the same agent";
+            Address::Capability(_) if target.key.is_some() || is_retried => {
+                let message = "a key or a retry needs a name, to reach the same agent again";
                 return Err(Error::with_code("bad_arguments", message));
             }
             Address::Capability(capability) => self.choose(&capability, patience).await?,
         };
 
+        // Covey derives a key from the handled call's, which stays the same if that is repeated.
+        let has_outer_key = self.origin.key.is_some() && self.origin.open_number().is_some();
+        let key = match target.key {
+            None if is_retried && !has_outer_key => Some(random_hex::<16>()?),
+            key => key,
+        };
+
         loop {
-            let message = json!({
+            let mut message = json!({
                 "name": name,
                 "method": method,
                 "params": params,
                 "timeout_ms": target.timeout.map(millis),
-                "key": target.key,
+                "key": key,
             });
+            if is_retried && let Some(members) = message.as_object_mut() {
+                members.insert("retry".to_owned(), true.into());
+            }
+
             let error = match self.request(command, message).await {
                 Ok(reply) => return Ok(reply),
                 Err(error) => error.in_call(&name, method),
@@ -186,6 +210,7 @@ pub struct Target {
     address: Address,
     timeout: Option<Duration>,
     key: Option<String>,
+    is_retried: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -197,12 +222,12 @@ enum Address {
 impl Target {
     /// Selects the agent with this name.
     pub fn named(name: &str) -> Self {
-        Self { address: Address::Name(name.to_owned()), timeout: None, key: None }
+        Self::new(Address::Name(name.to_owned()))
     }
 
     /// Selects one of the running agents with this capability. They take turns.
     pub fn capable(capability: &str) -> Self {
-        Self { address: Address::Capability(capability.to_owned()), timeout: None, key: None }
+        Self::new(Address::Capability(capability.to_owned()))
     }
 
     /// Sets the time to wait for the answer, in place of the setting `calls.timeout`.
@@ -213,6 +238,16 @@ impl Target {
     /// Sets an idempotency key for a call by name: a retry with that key gets the first answer.
     pub fn key(self, key: &str) -> Self {
         Self { key: Some(key.to_owned()), ..self }
+    }
+
+    /// Lets Covey repeat a call by name through restarts and failovers, until its timeout. All
+    /// attempts have one key, so the call changes the agent's state only once.
+    pub fn retry(self) -> Self {
+        Self { is_retried: true, ..self }
+    }
+
+    fn new(address: Address) -> Self {
+        Self { address, timeout: None, key: None, is_retried: false }
     }
 }
 

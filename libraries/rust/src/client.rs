@@ -5,7 +5,10 @@
 use std::{
     collections::BTreeMap,
     fmt,
-    sync::{Arc, Mutex},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -23,8 +26,24 @@ pub(crate) trait Transport: Send + Sync {
         &'a self,
         command: &'a str,
         params: Value,
-        traceparent: Option<&'a str>,
+        origin: &'a Origin,
     ) -> BoxFuture<'a, Result<Value>>;
+}
+
+/// The call or notice on whose behalf a client acts.
+#[derive(Debug, Default)]
+pub(crate) struct Origin {
+    pub(crate) number: Option<u64>,
+    pub(crate) key: Option<String>,
+    pub(crate) traceparent: Option<String>,
+    pub(crate) has_ended: AtomicBool,
+}
+
+impl Origin {
+    /// Returns Covey's number for the message. A task that outlives the handler has none.
+    pub(crate) fn open_number(&self) -> Option<u64> {
+        self.number.filter(|_| !self.has_ended.load(Ordering::Relaxed))
+    }
 }
 
 /// Access to the cluster. Clones are cheap.
@@ -38,8 +57,7 @@ pub struct Client {
     pub(crate) turns: Arc<Mutex<BTreeMap<String, usize>>>,
     /// Locks under which this client acts, the innermost last.
     pub(crate) fences: Vec<Fence>,
-    key: Option<String>,
-    traceparent: Option<String>,
+    pub(crate) origin: Arc<Origin>,
 }
 
 /// A lock, with the fencing token of one of its leases.
@@ -57,16 +75,16 @@ pub(crate) struct LockKey {
 
 impl Client {
     pub(crate) fn new(transport: Arc<dyn Transport>) -> Self {
-        Self { transport, turns: Arc::default(), fences: Vec::new(), key: None, traceparent: None }
+        Self { transport, turns: Arc::default(), fences: Vec::new(), origin: Arc::default() }
     }
 
-    pub(crate) fn for_call(&self, key: Option<String>, traceparent: Option<String>) -> Self {
-        Self { key, traceparent, ..self.clone() }
+    pub(crate) fn for_call(&self, origin: Arc<Origin>) -> Self {
+        Self { origin, ..self.clone() }
     }
 
     /// Returns the idempotency key of the call or task that is being handled.
     pub fn call_key(&self) -> Option<&str> {
-        self.key.as_deref()
+        self.origin.key.as_deref()
     }
 
     /// Sends any command of the HTTP API, such as `counter.add`.
@@ -84,10 +102,7 @@ impl Client {
             params => params,
         };
 
-        let result = self
-            .transport
-            .request(command, params, self.traceparent.as_deref())
-            .await?;
+        let result = self.transport.request(command, params, &self.origin).await?;
         decode(&result, &format!("the result of {command}"))
     }
 }

@@ -14,7 +14,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::{
     BoxFuture,
-    client::Transport,
+    changes::{CHANGED, Changes},
+    client::{Origin, Transport},
     error::{Error, Result},
     locked,
 };
@@ -29,6 +30,8 @@ const MAX_MESSAGE_BYTES: usize = 1 << 20;
 #[serde(default)]
 pub(crate) struct Message {
     pub(crate) id: Option<u64>,
+    /// Number under which Covey expects a notice to be acknowledged.
+    pub(crate) notice: Option<u64>,
     pub(crate) method: String,
     pub(crate) params: Value,
     pub(crate) key: Option<String>,
@@ -57,13 +60,14 @@ impl Message {
         #[serde(default)]
         struct Envelope {
             id: Option<u64>,
+            notice: Option<u64>,
             method: String,
         }
 
         serde_json::from_str(line).unwrap_or_else(|error| {
-            let Envelope { id, method } = serde_json::from_str(line).unwrap_or_default();
+            let Envelope { id, notice, method } = serde_json::from_str(line).unwrap_or_default();
             let error = json!({ "message": format!("unreadable message: {error}") });
-            Self { id, method, error: Some(error), ..Self::default() }
+            Self { id, notice, method, error: Some(error), ..Self::default() }
         })
     }
 }
@@ -73,15 +77,18 @@ impl Message {
 pub(crate) struct Connection {
     /// Weak, so that a client that outlives its agent does not keep the output open.
     output: mpsc::WeakSender<String>,
+    /// Changes that travel on the lines of an agent with a state.
+    changes: Option<&'static Changes>,
     next_id: AtomicU64,
     /// Requests that await their answer; `None` once the input has ended.
     open_requests: Mutex<Option<HashMap<u64, oneshot::Sender<Message>>>>,
 }
 
 impl Connection {
-    pub(crate) fn new(output: &mpsc::Sender<String>) -> Self {
+    pub(crate) fn new(output: &mpsc::Sender<String>, changes: Option<&'static Changes>) -> Self {
         Self {
             output: output.downgrade(),
+            changes,
             next_id: AtomicU64::new(0),
             open_requests: Mutex::new(Some(HashMap::new())),
         }
@@ -92,12 +99,15 @@ impl Connection {
         &self,
         method: &str,
         params: &Value,
-        traceparent: Option<&str>,
+        origin: &Origin,
     ) -> Result<Message> {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let mut members = format!(r#""id":{id},"method":{},"params":{params}"#, json!(method));
-        if let Some(traceparent) = traceparent {
+        if let Some(traceparent) = &origin.traceparent {
             members += &format!(r#","traceparent":{}"#, json!(traceparent));
+        }
+        if let Some(call) = origin.open_number() {
+            members += &format!(r#","call":{call}"#);
         }
         // A state may be larger than other messages.
         if method != "covey/restore" {
@@ -128,10 +138,32 @@ impl Connection {
         self.send(&members).await;
     }
 
+    /// Tells Covey that the handler of a notice has ended, if Covey wants to know.
+    pub(crate) async fn acknowledge(&self, notice: Option<u64>) {
+        if let Some(number) = notice {
+            self.answer(number, Ok("null".to_owned())).await;
+        }
+    }
+
+    /// Sends the changes that still wait for a line.
+    pub(crate) async fn flush(&self) {
+        if self.changes.is_some_and(|changes| !changes.is_empty()) {
+            self.send(CHANGED).await;
+        }
+    }
+
     async fn send(&self, members: &str) {
         // If the other end is gone, the input ends too, which fails the open requests.
-        if let Some(output) = self.output.upgrade() {
-            let _gone = output.send(format!(r#"{{"jsonrpc":"2.0",{members}}}"#)).await;
+        let Some(output) = self.output.upgrade() else { return };
+
+        while let Ok(permit) = output.reserve().await {
+            let send = |members: &str| permit.send(format!(r#"{{"jsonrpc":"2.0",{members}}}"#));
+            let Some(changes) = self.changes else {
+                return send(members);
+            };
+            if changes.attach(members, send) {
+                return;
+            }
         }
     }
 
@@ -165,10 +197,10 @@ impl Transport for Connection {
         &'a self,
         command: &'a str,
         params: Value,
-        traceparent: Option<&'a str>,
+        origin: &'a Origin,
     ) -> BoxFuture<'a, Result<Value>> {
         Box::pin(async move {
-            let answer = self.exchange(command, &params, traceparent).await?;
+            let answer = self.exchange(command, &params, origin).await?;
             match answer.error {
                 Some(error) => Err(Error::from_rpc(&error)),
                 None => Ok(answer.result),

@@ -19,7 +19,7 @@ use tokio::{
 
 use crate::{
     BoxFuture,
-    client::{Client, Transport},
+    client::{Client, Origin, Transport},
     connection::check_size,
     error::{Error, Result},
 };
@@ -65,7 +65,7 @@ impl Transport for HttpApi {
         &'a self,
         command: &'a str,
         params: Value,
-        _traceparent: Option<&'a str>,
+        _origin: &'a Origin,
     ) -> BoxFuture<'a, Result<Value>> {
         Box::pin(self.post(command, params))
     }

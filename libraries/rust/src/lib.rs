@@ -22,6 +22,7 @@
 mod agent;
 mod auction;
 mod call;
+mod changes;
 mod client;
 mod connection;
 mod error;

@@ -1,4 +1,4 @@
-//! Random text, for the sessions of locks and the nonces of sealed bids.
+//! Random text, for the sessions of locks, the keys of calls and the nonces of sealed bids.
 
 use crate::error::{Error, Result};
 

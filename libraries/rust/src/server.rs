@@ -2,28 +2,34 @@
 //!
 //! The loop never waits for a handler, because the answers to that handler's own requests arrive on
 //! the same input. Calls run concurrently. Nobody waits for a notice, so its sender can't order it;
-//! the notices of each method or topic therefore run one after the other, in a *lane*.
+//! the notices of each method or topic therefore run one after the other, in a *lane*. Covey counts
+//! a notice against the mailbox until it is acknowledged, which limits the lanes.
+
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::BTreeMap,
     env,
     io::{self, Write as _},
     mem,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     thread,
-    time::Duration,
 };
 
 use serde_json::{Value, json};
 use tokio::{
-    sync::{Notify, mpsc, watch},
+    sync::{mpsc, watch},
     task::{JoinSet, spawn_blocking},
-    time::sleep,
 };
 
 use crate::{
     agent::{Agent, Handler},
-    client::Client,
+    changes::{CALL, Changes},
+    client::{Client, Origin},
     connection::{Connection, LINE_CAPACITY, Message},
     error::{Error, INVALID_PARAMS, Result, UNKNOWN_METHOD, text},
     panics,
@@ -31,13 +37,8 @@ use crate::{
 
 /// Calls at a time. Each may have several requests open, of which Covey allows 1,024.
 const CONCURRENCY: usize = 64;
-/// Unfinished notices. Covey can't hold these back, because it doesn't learn when one is done.
-/// Further ones are dropped, with a line in the log.
-const BACKLOG_CAPACITY: usize = 50_000;
-/// Shortest time between two reports of a changed state; a tenth of the usual time between snapshots.
-const CHANGE_INTERVAL: Duration = Duration::from_millis(100);
 /// Messages that never reach a handler.
-const RESERVED: [&str; 3] = ["initialize", "covey/ready", "shutdown"];
+const RESERVED: [&str; 4] = ["initialize", "covey/ready", "covey/flush", "shutdown"];
 
 impl Agent {
     /// Answers calls on standard input and output until Covey stops the agent.
@@ -75,7 +76,17 @@ impl Agent {
             return Err(cannot_start(&format!("Covey reserves the names {RESERVED:?}")));
         }
 
-        let connection = Arc::new(Connection::new(&output));
+        let changes = self.state.map(|state| {
+            state.reset();
+            state.changes()
+        });
+        let connection = Arc::new(Connection::new(&output, changes));
+        // Unlike the background tasks, this one goes on while the handlers finish.
+        let mut flusher = JoinSet::new();
+        if let Some(changes) = changes {
+            flusher.spawn(flush_overdue(changes, Arc::clone(&connection)));
+        }
+
         let mut server = Server {
             agent: self,
             client: Client::new(connection.clone()),
@@ -84,10 +95,12 @@ impl Agent {
             handlers: JoinSet::new(),
             background: JoinSet::new(),
             is_stopping: false,
+            is_handing_over: Arc::default(),
         };
 
         let result = server.run(&mut input).await;
         connection.close();
+        connection.flush().await;
         result
     }
 }
@@ -103,6 +116,8 @@ struct Server {
     /// Tasks that are cancelled when the agent stops. An error in one of them ends the agent.
     background: JoinSet<Result<()>>,
     is_stopping: bool,
+    /// Set when Covey stops an agent with a state. Its next instance gets the waiting notices.
+    is_handing_over: Arc<AtomicBool>,
 }
 
 impl Server {
@@ -123,14 +138,27 @@ impl Server {
             }
         }
 
+        if self.is_handing_over.load(Ordering::Relaxed) {
+            self.connection.notify("covey/finished", &json!({})).await;
+        }
         Ok(())
     }
 
     async fn dispatch(&mut self, message: Message) -> Result<()> {
         match message.method.as_str() {
             "initialize" => self.initialize(&message).await?,
-            "covey/ready" => self.start_background(),
-            "shutdown" => self.stop(),
+            "covey/ready" => {
+                if let Some(state) = self.agent.state {
+                    state.begin()?;
+                }
+                self.start_background();
+            }
+            "covey/flush" => self.acknowledge(message.id),
+            "shutdown" => {
+                self.is_handing_over
+                    .store(self.agent.state.is_some(), Ordering::Relaxed);
+                self.stop();
+            }
             _ => match message.id {
                 Some(id) => self.start_call(id, message),
                 None => self.start_notice(message),
@@ -142,14 +170,19 @@ impl Server {
 
     async fn initialize(&mut self, message: &Message) -> Result<()> {
         let keeps_state = message.has_flag("keeps_state");
-        match (self.agent.state_changes.is_some(), keeps_state) {
+        match (self.agent.state.is_some(), keeps_state) {
             (true, false) => return Err(cannot_start("this agent has state: add `--keep-state`")),
             (false, true) => return Err(cannot_start("`--keep-state` needs `Agent::keep`")),
+            (true, true) if !message.has_flag("incremental") => {
+                let reason = "Covey on this computer is too old to save this agent's state";
+                return Err(cannot_start(reason));
+            }
             _ => {}
         }
 
         let methods = self.agent.descriptions.join(",");
-        let result = format!(r#"{{"concurrency":{CONCURRENCY},"methods":[{methods}]}}"#);
+        let result =
+            format!(r#"{{"concurrency":{CONCURRENCY},"incremental":true,"methods":[{methods}]}}"#);
         self.connection.answer(message.id.unwrap_or(0), Ok(result)).await;
 
         // Otherwise we wait for `covey/ready`, because a restore would overwrite earlier changes.
@@ -160,11 +193,6 @@ impl Server {
     }
 
     fn start_background(&mut self) {
-        if let Some(changes) = self.agent.state_changes.take() {
-            self.background
-                .spawn(report_changes(changes, Arc::clone(&self.connection)));
-        }
-
         // The subscriptions come first, so that a task doesn't miss the reactions to its messages.
         let topics: Vec<_> = self.agent.topics.keys().cloned().collect();
         let (client, tasks) = (self.client.clone(), mem::take(&mut self.agent.background));
@@ -192,15 +220,8 @@ impl Server {
     }
 
     fn start_call(&mut self, id: u64, message: Message) {
-        // Before a move, Covey waits for the calls, but takes a delivered notice for done.
-        let mut earlier_notices = Vec::new();
-        if message.method == "covey/snapshot" && message.has_flag("final") {
-            earlier_notices.extend(self.lanes.values().cloned());
-        }
-
         let (handling, connection) = (self.handle(message), Arc::clone(&self.connection));
         self.handlers.spawn(async move {
-            wait_for(earlier_notices).await;
             match handling.await {
                 Ok(result) => connection.answer(id, Ok(result.to_string())).await,
                 Err(error) => connection.answer(id, Err(error.to_rpc())).await,
@@ -218,28 +239,51 @@ impl Server {
             if message.error.is_some() || !message.method.contains(['.', '/']) {
                 log(&format!("refused a notice: {error}"));
             }
-            return;
-        }
-        if self.handlers.len() >= BACKLOG_CAPACITY {
-            return log(&format!("dropped a notice for {lane}: the agent can't keep up"));
+            return self.acknowledge(message.notice);
         }
 
         let (unfinished, done) = watch::channel(());
         let previous = self.lanes.insert(lane.clone(), done);
+        let (connection, is_handing_over) =
+            (Arc::clone(&self.connection), Arc::clone(&self.is_handing_over));
+        let notice = message.notice;
         let handling = self.handle(message);
+
         self.handlers.spawn(async move {
-            wait_for(previous).await;
+            if let Some(mut previous) = previous {
+                let _closed = previous.changed().await;
+            }
+            if notice.is_some() && is_handing_over.load(Ordering::Relaxed) {
+                return;
+            }
+
             if let Err(error) = handling.await {
                 log(&format!("a notice for {lane} failed: {error:?}"));
             }
+            connection.acknowledge(notice).await;
             drop(unfinished);
         });
     }
 
+    /// Answers with `null`, on a task, because the loop must keep reading while the output is full.
+    fn acknowledge(&mut self, number: Option<u64>) {
+        let connection = Arc::clone(&self.connection);
+        self.handlers
+            .spawn(async move { connection.acknowledge(number).await });
+    }
+
     fn handle(&self, message: Message) -> impl Future<Output = Result<Value>> + use<> {
         let handler = self.find_handler(&message);
-        let client = self.client.for_call(message.key, message.traceparent);
-        async move { handler?(client, message.params).await }
+        let Message { id, notice, params, key, traceparent, .. } = message;
+        let number = id.or(notice);
+        let origin = Arc::new(Origin { number, key, traceparent, has_ended: false.into() });
+        let client = self.client.for_call(Arc::clone(&origin));
+
+        CALL.scope(number, async move {
+            let outcome = handler?(client, params).await;
+            origin.has_ended.store(true, Ordering::Relaxed);
+            outcome
+        })
     }
 
     fn find_handler(&self, message: &Message) -> Result<Handler> {
@@ -255,18 +299,11 @@ impl Server {
     }
 }
 
-async fn wait_for(notices: impl IntoIterator<Item = watch::Receiver<()>>) {
-    for mut notice in notices {
-        let _closed = notice.changed().await;
-    }
-}
-
-/// Asks Covey for a snapshot after each change, which may also happen outside a call.
-async fn report_changes(changes: &Notify, connection: Arc<Connection>) -> Result<()> {
+/// Sends the changes that no other line takes, such as those of a background task.
+async fn flush_overdue(changes: &Changes, connection: Arc<Connection>) {
     loop {
-        changes.notified().await;
-        connection.notify("covey/changed", &json!({})).await;
-        sleep(CHANGE_INTERVAL).await;
+        changes.overdue().await;
+        connection.flush().await;
     }
 }
 

@@ -1,11 +1,25 @@
-//! State that Covey carries to the agent's next computer.
+//! State that Covey saves, and carries to the agent's next computer.
+//!
+//! Each update is a transaction. `saved.rs` turns its result into a patch, which `changes.rs` puts
+//! on the next line to Covey. If the update fails, the value is decoded from what was last saved.
 
-use std::sync::Mutex;
+mod diff;
+mod finite;
+mod saved;
+#[cfg(test)]
+mod tests;
+mod unknown;
+
+use std::{
+    panic::{self, AssertUnwindSafe},
+    sync::Mutex,
+};
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use tokio::sync::Notify;
+use serde_json::Value;
 
-use crate::{agent::Agent, locked};
+use self::saved::Saved;
+use crate::{agent::Agent, changes::Changes, error::Result, locked};
 
 /// A value that the handlers of an agent share. See [`Agent::keep`].
 ///
@@ -15,28 +29,91 @@ pub struct State<T: 'static>(&'static Shared<T>);
 
 #[derive(Debug)]
 struct Shared<T> {
-    value: Mutex<T>,
-    changes: Notify,
+    inner: Mutex<Inner<T>>,
+    changes: Changes,
+}
+
+#[derive(Debug)]
+struct Inner<T> {
+    value: T,
+    /// `None` until Covey has restored the state or started the agent. An earlier patch would
+    /// overwrite the stored state.
+    saved: Option<Saved<T>>,
 }
 
 impl<T> State<T> {
     /// Creates the state with the value for the agent's very first start.
     pub fn new(initial: T) -> Self {
-        Self(Box::leak(Box::new(Shared { value: Mutex::new(initial), changes: Notify::new() })))
+        let inner = Mutex::new(Inner { value: initial, saved: None });
+        Self(Box::leak(Box::new(Shared { inner, changes: Changes::default() })))
     }
 
     /// Reads the value under a mutex, so `read` must not use this state again.
     pub fn read<R>(self, read: impl FnOnce(&T) -> R) -> R {
-        read(&locked(&self.0.value))
+        read(&locked(&self.0.inner).value)
     }
 
-    /// Changes the value under a mutex, so `change` must not use this state again. No snapshot is
-    /// taken in the middle of a change.
+    /// Changes the value under a mutex, so `change` must not use this state again.
+    ///
+    /// Covey saves the change before it passes on anything that the agent sends afterwards. If
+    /// `change` panics, a state that the agent keeps is unchanged.
+    ///
+    /// # Panics
+    ///
+    /// If the new value can't be saved, such as `NaN`. The change is undone, and its call fails.
+    #[track_caller]
+    #[expect(clippy::panic, reason = "the result of `change` has no room for an error")]
     pub fn update<R>(self, change: impl FnOnce(&mut T) -> R) -> R {
-        let result = change(&mut locked(&self.0.value));
-        self.0.changes.notify_one();
-        result
+        let mut inner = locked(&self.0.inner);
+        let Inner { value, saved } = &mut *inner;
+        let Some(saved) = saved else { return change(value) };
+
+        match transact(value, saved, |value| Ok(change(value))) {
+            Ok((result, patch)) => {
+                self.0.changes.record(patch);
+                result
+            }
+            Err(error) => panic!("{error}"),
+        }
     }
+
+    /// Like [`Self::update`], but also undoes the change if `change` returns an error.
+    ///
+    /// # Errors
+    ///
+    /// The error of `change`, or `cannot_save` if the new value can't be saved.
+    pub fn try_update<R>(self, change: impl FnOnce(&mut T) -> Result<R>) -> Result<R>
+    where
+        T: Serialize + DeserializeOwned,
+    {
+        let mut inner = locked(&self.0.inner);
+        let Inner { value, saved } = &mut *inner;
+        let Some(saved) = saved else {
+            let mut before = Saved::new(&*value)?;
+            return transact(value, &mut before, change).map(|(result, _)| result);
+        };
+
+        let (result, patch) = transact(value, saved, change)?;
+        self.0.changes.record(patch);
+        Ok(result)
+    }
+}
+
+/// Runs `change`, and returns its result and its patch. After an error or a panic, `value` is reset.
+fn transact<T, R>(
+    value: &mut T,
+    saved: &mut Saved<T>,
+    change: impl FnOnce(&mut T) -> Result<R>,
+) -> Result<(R, Option<String>)> {
+    let outcome = panic::catch_unwind(AssertUnwindSafe(|| {
+        let result = change(value)?;
+        Ok((result, saved.advance(value)?))
+    }));
+
+    if !matches!(outcome, Ok(Ok(_))) {
+        *value = saved.value()?;
+    }
+    outcome.unwrap_or_else(|payload| panic::resume_unwind(payload))
 }
 
 impl<T> Clone for State<T> {
@@ -47,24 +124,50 @@ impl<T> Clone for State<T> {
 
 impl<T> Copy for State<T> {}
 
+/// A state of any type, as the server sees it.
+pub(crate) trait Kept: Sync {
+    fn changes(&self) -> &Changes;
+
+    /// Forgets Covey's copy. In a test, an earlier instance may have used the same state.
+    fn reset(&self);
+
+    /// Begins to save changes, unless a restore has done so.
+    fn begin(&self) -> Result<()>;
+}
+
+impl<T: Serialize + DeserializeOwned + Send> Kept for Shared<T> {
+    fn changes(&self) -> &Changes {
+        &self.changes
+    }
+
+    fn reset(&self) {
+        let mut inner = locked(&self.inner);
+        inner.saved = None;
+        self.changes.clear();
+    }
+
+    fn begin(&self) -> Result<()> {
+        let mut inner = locked(&self.inner);
+        if inner.saved.is_none() {
+            inner.saved = Some(Saved::new(&inner.value)?);
+        }
+        Ok(())
+    }
+}
+
 #[derive(Deserialize)]
-struct Restore<T> {
-    state: T,
+struct Restore {
+    state: Value,
 }
 
 impl Agent {
     /// Hands `state` to Covey. The agent must then be started with `--keep-state`.
-    ///
-    /// A planned move keeps every change that a handler has made. A crash loses the changes since the
-    /// last snapshot.
     pub fn keep<T: Serialize + DeserializeOwned + Send>(mut self, state: State<T>) -> Self {
-        self.state_changes = Some(&state.0.changes);
+        self.state = Some(state.0);
 
-        self.on("covey/snapshot", move |_, _: serde_json::Value| async move {
-            Ok(state.read(|value| serde_json::to_value(value))?)
-        })
-        .on("covey/restore", move |_, restore: Restore<T>| async move {
-            *locked(&state.0.value) = restore.state;
+        self.on("covey/restore", move |_, restore: Restore| async move {
+            let (value, saved) = Saved::restore(restore.state)?;
+            *locked(&state.0.inner) = Inner { value, saved: Some(saved) };
             Ok(())
         })
     }

@@ -4,6 +4,7 @@
 //! other commands with `unknown_command`.
 
 mod coordination;
+mod stored;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,11 +19,11 @@ use tokio::{
     time::timeout,
 };
 
-use self::coordination::Coordination;
+use self::{coordination::Coordination, stored::Stored};
 use crate::{
     BoxFuture,
     agent::Agent,
-    client::{Client, Transport},
+    client::{Client, Origin, Transport},
     connection::{Connection, LINE_CAPACITY, check_size},
     error::{Error, Result, text},
     locked,
@@ -52,17 +53,20 @@ impl Cluster {
     ///
     /// If the agent refuses to start, or can't read that state.
     pub async fn start(&self, name: &str, capabilities: &[&str], agent: Agent) -> Result<()> {
-        let keeps_state = agent.state_changes.is_some();
+        let keeps_state = agent.state.is_some();
         let state = self.stop(name).await?.filter(|_| keeps_state);
         let topics = agent.topics.keys().cloned().collect();
 
         let (to_agent, input) = mpsc::channel(LINE_CAPACITY);
         let (output, from_agent) = mpsc::channel(LINE_CAPACITY);
-        let connection = Arc::new(Connection::new(&to_agent));
+        let (relayed, from_relay) = mpsc::channel(LINE_CAPACITY);
+        let connection = Arc::new(Connection::new(&to_agent, None));
+        let stored = Arc::new(Stored::new(state.clone()));
         let task = tokio::spawn(agent.serve(input, output));
-        tokio::spawn(serve_requests(self.0.clone(), connection.clone(), from_agent));
+        let relay = tokio::spawn(Arc::clone(&stored).relay(from_agent, relayed));
+        tokio::spawn(serve_requests(self.0.clone(), connection.clone(), from_relay));
 
-        let params = json!({ "keeps_state": keeps_state });
+        let params = json!({ "keeps_state": keeps_state, "incremental": true });
         if ask(&connection, "initialize", &params).await.is_err() {
             return task.await.map_err(Error::new)?;
         }
@@ -71,13 +75,22 @@ impl Cluster {
         }
         if keeps_state {
             connection.notify("covey/ready", &Value::Null).await;
+            // The answer shows that the agent is ready, and saves the changes that a test makes.
+            if ask(&connection, "covey/flush", &Value::Null).await.is_err() {
+                return task.await.map_err(Error::new)?;
+            }
         }
 
         let capabilities = capabilities.iter().map(ToString::to_string).collect();
         let instance =
-            Instance { connection, _input: to_agent, task, capabilities, topics, keeps_state };
+            Instance { connection, _input: to_agent, task, relay, stored, capabilities, topics };
         locked(&self.0.agents).insert(name.to_owned(), instance);
         Ok(())
+    }
+
+    /// Returns the saved state of an agent; `None` before its first change.
+    pub fn state(&self, name: &str) -> Option<Value> {
+        locked(&self.0.agents).get(name)?.stored.get()
     }
 
     /// Takes a lock from its holder, as if that holder had been frozen for too long.
@@ -91,15 +104,11 @@ impl Cluster {
             return Ok(None);
         };
 
-        let mut state = None;
-        if instance.keeps_state {
-            state =
-                Some(ask(&instance.connection, "covey/snapshot", &json!({ "final": true })).await?);
-        }
-
+        // The notices of this cluster have no numbers, so the agent finishes them all.
         instance.connection.notify("shutdown", &Value::Null).await;
         instance.task.await.map_err(Error::new)??;
-        Ok(state)
+        instance.relay.await.map_err(Error::new)??;
+        Ok(instance.stored.get())
     }
 }
 
@@ -115,9 +124,10 @@ struct Instance {
     /// Keeps the input of the agent open.
     _input: mpsc::Sender<String>,
     task: JoinHandle<Result<()>>,
+    relay: JoinHandle<Result<()>>,
+    stored: Arc<Stored>,
     capabilities: BTreeSet<String>,
     topics: BTreeSet<String>,
-    keeps_state: bool,
 }
 
 impl Transport for Node {
@@ -125,7 +135,7 @@ impl Transport for Node {
         &'a self,
         command: &'a str,
         params: Value,
-        _traceparent: Option<&'a str>,
+        _origin: &'a Origin,
     ) -> BoxFuture<'a, Result<Value>> {
         Box::pin(async move { self.execute(command, &params).await })
     }
@@ -235,7 +245,7 @@ async fn serve_requests(
 
 /// Calls a method of an agent.
 async fn ask(connection: &Connection, method: &str, params: &Value) -> Result<Value> {
-    let answer = connection.exchange(method, params, None).await?;
+    let answer = connection.exchange(method, params, &Origin::default()).await?;
     match answer.error {
         Some(remote) => Err(Error::from_api(&json!({ "code": "agent_error", "remote": remote }))),
         None => Ok(answer.result),
