@@ -1,4 +1,4 @@
-"""An agent that greets people and counts their words, and remembers both when it moves."""
+"""An agent that greets people and counts their words, and remembers both through a failover."""
 
 import os
 import sys
