@@ -98,12 +98,23 @@ class Client(unittest.TestCase):
 
         for starts, line in enumerate([f"move ann {THERE}", "restart ann", update], start=2):
             succeed(line)
-            until(lambda: covey.call("ann", "remember")[0] == starts)
-            self.assertEqual(covey.call("ann", "remember"), [starts, starts - 1])
+            # A message that the old instance hasn't begun goes to the new one.
+            until(lambda: covey.call("ann", "remember") == [starts, starts - 1])
             self.assertEqual(covey.publish("news", 0), 3)
 
         # A subscription that fails ends the agent, which a restart would hide.
         self.assertNotIn("covey.Error", command("logs ann").stdout)
+
+    def test_state_survives_an_exit_without_the_changes_of_a_failed_block(self):
+        first = covey.named("one", key="first", retry=True)
+        self.assertEqual(covey.call(first, "take", order="tea"), ["tea"])
+        self.assertRaises(covey.RemoteError, covey.call, "one", "take", order="cake", fails=True)
+
+        self.assertRaises(covey.Error, covey.call, "one", "crash")
+
+        self.assertEqual(covey.call(first, "take", order="tea"), ["tea"])
+        second = covey.named("one", retry=True)
+        self.assertEqual(covey.call(second, "take", order="milk"), ["tea", "milk"])
 
 
 unittest.main(argv=["client.py"])

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import covey
 
@@ -14,6 +14,7 @@ import covey
 class Memory:
     starts: int = 0
     heard: int = 0
+    orders: list[str] = field(default_factory=list)
 
 
 agent = covey.Agent(concurrency=int(sys.argv[1]))
@@ -76,6 +77,20 @@ def hear(seconds: float) -> None:
     time.sleep(seconds)
     with state as memory:
         memory.heard += 1
+
+
+@agent.method
+def take(order: str, fails: bool = False) -> list[str]:
+    with state as memory:
+        memory.orders.append(order)
+        if fails:
+            raise ValueError("sold out")
+        return memory.orders
+
+
+@agent.method
+def crash() -> None:
+    os._exit(1)
 
 
 @agent.method
