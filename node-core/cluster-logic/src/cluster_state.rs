@@ -24,6 +24,7 @@
 mod authority;
 mod change_log;
 mod entry;
+mod generation;
 mod job_signatures;
 mod keys;
 mod lease_update;

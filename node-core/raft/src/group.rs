@@ -46,6 +46,7 @@ use tokio::{sync::watch, time::Instant};
 
 use self::{
     batch::{ProposalBatcher, ReadIndexBatcher, checked_size},
+    copies::{LearnerAcks, needs_copy},
     election::Eligibility,
     overlay::OverlayStore,
     trust::StewardHistory,
@@ -90,6 +91,7 @@ pub struct RaftGroup {
     pub(super) log: RaftLog,
     writes: ProposalBatcher,
     reads: ReadIndexBatcher,
+    learner_acks: LearnerAcks,
     /// Client for requests to other members.
     pub(super) calls: Arc<RaftCalls>,
     /// Members of the cluster according to gossip, as opposed to openraft's own membership.
@@ -118,6 +120,8 @@ pub struct RaftGroup {
     pub(super) stewards: StewardHistory,
     /// Members that gave up their vote since the last run of the reconciler.
     leavers: Mutex<BTreeSet<RaftId>>,
+    /// Member that has told this node, while its store was empty, that it waits for a recovery.
+    pub(super) reported_recovery_source: Mutex<Option<NodeId>>,
 }
 
 /// Times of the running leases, by the clock of this node.
@@ -224,7 +228,8 @@ impl RaftGroup {
 
         let numbers = Arc::new(ProposalNumbers::new()?);
         let role = follow_role(&calls.tasks, raft.server_metrics());
-        let writes = ProposalBatcher::new(raft.clone(), membership.clone(), &calls);
+        let writes = ProposalBatcher::new(raft.clone(), &calls);
+        let learner_acks = LearnerAcks::new(&raft, membership.clone(), &calls);
         let reads = ReadIndexBatcher::new(raft.clone(), &calls);
         let group = Arc::new(Self {
             me,
@@ -234,6 +239,7 @@ impl RaftGroup {
             log,
             writes,
             reads,
+            learner_acks,
             calls,
             membership,
             initial_end: state.initial_end(),
@@ -248,6 +254,7 @@ impl RaftGroup {
             leases: Mutex::default(),
             stewards: StewardHistory::default(),
             leavers: Mutex::default(),
+            reported_recovery_source: Mutex::default(),
         });
 
         let reconciler = VoterReconciler::new(&group, thresholds).run();
@@ -554,6 +561,24 @@ impl RaftGroup {
         self.state.read(|state| (reader(state), state.revision()))
     }
 
+    /// Waits until all that a local read has shown is on a second disk, if this node is the only
+    /// voter and a learner is up. That takes at most ten seconds.
+    ///
+    /// # Errors
+    ///
+    /// [`ProposeError::Unknown`] if the group stops meanwhile.
+    pub async fn wait_for_copy(&self) -> Result<(), ProposeError> {
+        let is_copied = self.learner_acks.wait_for_entry(self.state.applied_index()).await;
+        if is_copied { Ok(()) } else { Err(ProposeError::Unknown) }
+    }
+
+    /// Returns the members that are up, but for which the only voter, this node, has stopped
+    /// waiting. They lack confirmed changes.
+    #[must_use]
+    pub fn lagging_learners(&self) -> Vec<NodeId> {
+        self.learner_acks.lagging()
+    }
+
     /// Returns `true` while this member replays its log after a start, or refills its store. During
     /// that time, its state may show work as open that ended long ago, so the node must not start
     /// any work based on it (invariant G8 in the crate docs).
@@ -699,15 +724,31 @@ impl RaftGroup {
         let term = self.raft.metrics().borrow_watched().current_term;
         entry.set_clock(self.clock.now(term, self.state.clock()));
 
+        let needs_copy = needs_copy(&entry.proposal);
+        let write = async {
+            let result = self.writes.write(entry).await;
+            // A refusal reveals earlier changes, just as a success does.
+            let is_applied = matches!(result, Ok(_) | Err(ProposeError::Refused(_)));
+            if is_applied && needs_copy {
+                self.wait_for_copy().await?;
+            }
+            result
+        };
+
         // After a timeout, the entry may still be committed.
-        tokio::time::timeout(timeout, self.writes.write(entry))
+        tokio::time::timeout(timeout, write)
             .await
             .unwrap_or(Err(ProposeError::Unknown))
     }
 
     /// As the leader, returns the index that a linearizable read must wait for.
     pub(super) async fn read_index(&self, timeout: Duration) -> Result<u64, ProposeError> {
-        match tokio::time::timeout(timeout, self.reads.index()).await {
+        let confirmation = async {
+            let index = self.reads.index().await?;
+            self.learner_acks.wait_for_entry(index).await.then_some(index)
+        };
+
+        match tokio::time::timeout(timeout, confirmation).await {
             Ok(Some(index)) => Ok(index),
             _ => Err(ProposeError::NoLeader),
         }

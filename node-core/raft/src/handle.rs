@@ -191,7 +191,7 @@ impl ConsensusHandle {
     }
 
     /// Recovers from a lost majority, by creating a new generation from this node's copy of the
-    /// state. Returns the generation's number and its state's revision.
+    /// state. Returns the generation's number and the number of changes in its state.
     ///
     /// This only writes the new store. The group opens once the cluster has adopted the generation,
     /// and [`Self::update_membership`] names it.

@@ -27,6 +27,8 @@
 //! - **G9 No observer decides.** An observer (a read-only member) gets no vote, and its messages
 //!   neither change the log nor depose a leader. A voter that becomes an observer passes on its
 //!   vote.
+//! - **G10 Two disks.** A single voter confirms a change only once the learner has it on disk,
+//!   unless the learner is silent, or has stored nothing for ten seconds and is reported.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes
 //! in `tests/cluster/{consensus,histories}.rs`.

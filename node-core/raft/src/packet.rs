@@ -66,6 +66,9 @@ pub(super) enum RaftRequest {
         /// Term and index of the sender's last entry.
         last: (u64, u64),
     },
+    /// Asks whether so many voters have lost their stores that the recipient's group needs a forced
+    /// recovery. Sent by a node with an empty store, which cannot know.
+    AwaitsRecovery,
 }
 
 impl RaftRequest {
@@ -105,6 +108,7 @@ pub(super) enum RaftResponse {
     PreVote {
         is_granted: bool,
     },
+    AwaitsRecovery(bool),
 }
 
 /// Response of a follower to an append.

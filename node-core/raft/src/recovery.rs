@@ -12,7 +12,9 @@ use std::{
 };
 
 use covey_cluster_logic::cluster_state::ClusterState;
+use covey_os::clock;
 use covey_types::{NodeId, certificate::Role, wire};
+use futures::future::join_all;
 use openraft::{EntryPayload, Membership};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -22,7 +24,7 @@ use super::{
     error::ConsensusError,
     group::RaftGroup,
     packet::{RaftRequest, RaftResponse},
-    types::{LogId, ProposalBatch, RaftNode, SnapshotMeta, Vote, leader_id},
+    types::{LogId, ProposalBatch, RaftId, RaftNode, SnapshotMeta, Vote, leader_id},
 };
 
 /// Data that a forced recovery on this node would keep, and may lose.
@@ -72,22 +74,73 @@ impl RaftGroup {
     /// Returns `true` if so many voters were removed from the cluster that no majority can return.
     #[must_use]
     pub fn needs_recovery(&self) -> bool {
+        self.has_no_majority_without(|_, node| !self.is_member(node))
+    }
+
+    /// Returns the member on which a forced recovery has to run, because voters have lost their
+    /// stores and no majority can refill them. That member may be this node.
+    #[must_use]
+    pub fn recovery_source(&self) -> Option<NodeId> {
+        if self.has_lost_stores() {
+            return Some(self.me);
+        }
+
+        let is_admitted = self
+            .metrics()
+            .membership_config
+            .membership()
+            .get_node(&self.id)
+            .is_some();
+        if is_admitted {
+            None
+        } else {
+            *self.reported_recovery_source.lock()
+        }
+    }
+
+    /// Returns `true` if no majority can return, and lost stores are among the reasons.
+    pub(super) fn has_lost_stores(&self) -> bool {
+        // A leader without a majority may still admit this node, beside its former Raft id.
+        let is_own_former_id = |id, node| node == self.me && id != self.id;
+        let is_lost = |id, node| {
+            self.calls.is_replaced(id) || is_own_former_id(id, node) || !self.is_member(node)
+        };
+        self.has_no_majority_without(is_lost) && !self.needs_recovery()
+    }
+
+    /// Asks the live members whether they wait for a recovery, while this node's store is empty.
+    pub(super) async fn find_recovery_source(&self) {
+        let alive = self.membership.borrow().alive.clone();
+        let queries = alive.into_iter().map(|node| async move {
+            let request = RaftRequest::AwaitsRecovery;
+            let response = self.calls.request(node, None, request, QUERY_TIMEOUT).await;
+            matches!(response, Ok(RaftResponse::AwaitsRecovery(true))).then_some(node)
+        });
+
+        let source = join_all(queries).await.into_iter().flatten().next();
+        *self.reported_recovery_source.lock() = source;
+    }
+
+    /// Returns `true` if this node is admitted, and the voters that are not lost are no majority.
+    fn has_no_majority_without(&self, is_lost: impl Fn(RaftId, NodeId) -> bool) -> bool {
         let config = self.metrics().membership_config;
         let group = config.membership();
-        let cluster = self.membership.borrow();
         if group.get_node(&self.id).is_none() {
             return false;
         }
 
         // While the voters change, there are two sets of them, and each needs its own majority.
         group.get_joint_config().iter().any(|voters| {
-            let removed = voters
+            let lost = voters
                 .iter()
-                .filter_map(|id| group.get_node(id))
-                .filter(|peer| !cluster.members.contains_key(&peer.node()))
+                .filter(|id| group.get_node(id).is_some_and(|peer| is_lost(**id, peer.node())))
                 .count();
-            !voters.is_empty() && removed * 2 >= voters.len()
+            !voters.is_empty() && lost * 2 >= voters.len()
         })
+    }
+
+    fn is_member(&self, node: NodeId) -> bool {
+        self.membership.borrow().members.contains_key(&node)
     }
 
     /// Returns the data that a forced recovery would keep, and may lose.
@@ -141,7 +194,7 @@ impl RaftGroup {
             voters_reachable: quorum.have,
             voters_needed: quorum.need,
             lost: lost.into_iter().collect(),
-            revision: state.revision(),
+            revision: state.change_count(),
             unconfirmed,
         })
     }
@@ -166,7 +219,7 @@ impl RaftGroup {
     }
 
     /// Writes the data of this member to a new store at `path`, as a new generation with this node
-    /// as the only voter; returns the revision. The current group runs until closed.
+    /// as the only voter; returns the number of changes. The current group runs until closed.
     ///
     /// # Errors
     ///
@@ -180,12 +233,12 @@ impl RaftGroup {
         }
 
         let (mut state, _unconfirmed) = self.latest_state();
-        state.begin_generation();
+        state.begin_generation(clock::wall());
         let (term, index) = self.log.last();
         let last = LogId::new(leader_id(term, self.id), index);
         write_generation(path, self.me, &state, last).await?;
 
-        Ok(state.revision())
+        Ok(state.change_count())
     }
 }
 
@@ -193,7 +246,7 @@ impl RaftGroup {
 /// voter.
 pub(super) async fn create_empty_generation(path: &Path, me: NodeId) -> Result<(), ConsensusError> {
     let mut state = ClusterState::default();
-    state.begin_generation();
+    state.begin_generation(clock::wall());
     let (term, leader, index) = (0, 0, 0);
     let first = LogId::new(leader_id(term, leader), index);
     write_generation(path, me, &state, first).await

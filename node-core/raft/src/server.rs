@@ -113,6 +113,7 @@ impl RaftGroup {
                 result => RaftResponse::Proposed(result),
             },
             RaftRequest::HasOverlay => RaftResponse::HasOverlay(self.has_overlay()),
+            RaftRequest::AwaitsRecovery => RaftResponse::AwaitsRecovery(self.has_lost_stores()),
             RaftRequest::ReadIndex => {
                 RaftResponse::ReadIndex(self.read_index(self.ack_timeout()).await)
             }

@@ -238,6 +238,11 @@ impl StateMachine {
         (machine.state.clone(), machine.applied.map_or(0, |id| id.index))
     }
 
+    /// Returns the index of the last entry that a read can see. The subscribers learn of it later.
+    pub(super) fn applied_index(&self) -> u64 {
+        self.machine.read().applied.map_or(0, |id| id.index)
+    }
+
     /// Subscribes to the index of the last applied entry.
     pub(super) fn applied(&self) -> watch::Receiver<u64> {
         self.applied.subscribe()

@@ -28,15 +28,15 @@ use crate::{
 /// Cluster state: the replicated state machine behind the Raft log.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterState {
-    /// Number of applied entries.
-    revision: u64,
+    /// Number of applied entries, plus `skipped_revisions`.
+    pub(super) revision: u64,
     /// Raft clock in nanoseconds.
     clock: u64,
     pub(super) change_log: ChangeLog,
-    coordination: Coordination,
+    pub(super) coordination: Coordination,
     settings: Settings,
     quotas: Quotas,
-    name_leases: NameLeases,
+    pub(super) name_leases: NameLeases,
     /// Outcomes of recent proposals, by proposal id.
     proposals: AppliedProposals,
     /// Responses to recent requests, by idempotency key.
@@ -47,6 +47,9 @@ pub struct ClusterState {
     pub(super) schedules: Schedules,
     questions: Questions,
     pub(super) workflows: Workflows,
+    /// Revisions that forced recoveries have left out.
+    #[serde(default)]
+    pub(super) skipped_revisions: u64,
 }
 
 impl ClusterState {
@@ -117,7 +120,8 @@ impl ClusterState {
         Ok(response)
     }
 
-    /// Returns the number of applied entries, which is the version of the latest change.
+    /// Returns the version of the latest change. It grows by one with each entry, and jumps at a
+    /// forced recovery.
     #[must_use]
     pub fn revision(&self) -> u64 {
         self.revision
@@ -133,11 +137,6 @@ impl ClusterState {
     #[must_use]
     pub fn change_log(&self) -> &ChangeLog {
         &self.change_log
-    }
-
-    /// Restarts the numbering of the change log, after the Raft group was recovered by force.
-    pub fn begin_generation(&mut self) {
-        self.change_log.begin_generation();
     }
 
     /// Returns the state of the coordination primitives.

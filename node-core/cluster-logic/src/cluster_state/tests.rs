@@ -1,6 +1,7 @@
 //! Deduplication of repeated proposals.
 
 mod change_log;
+mod generation;
 mod overlay;
 mod submission;
 mod trust;

@@ -41,6 +41,19 @@ impl LeaseTable {
         self.0.iter()
     }
 
+    /// Gives each lease a token above `revision`, and returns the highest one.
+    ///
+    /// The lock may have had later holders in a lost log, so the old token must not be renewed. The
+    /// lease still keeps the waiters out, because its holder may be working until it expires.
+    pub(super) fn renumber(&mut self, mut revision: u64) -> u64 {
+        for lease in self.0.values_mut().flat_map(|lock_state| &mut lock_state.leases) {
+            revision += 1;
+            lease.token = revision;
+            lease.renew(revision);
+        }
+        revision
+    }
+
     /// Returns the active leases of all locks, each with its duration.
     pub(super) fn leases(&self) -> impl Iterator<Item = (ActiveLease, Duration)> {
         self.0.iter().flat_map(|(lock, lock_state)| {

@@ -120,6 +120,16 @@ impl Coordination {
         }
     }
 
+    /// Replaces all fencing tokens and current versions by numbers from `first` on, after a forced
+    /// recovery. Returns the highest of these.
+    pub(crate) fn renumber(&mut self, first: u64) -> u64 {
+        self.variables.renumber(first);
+        for counter in self.counters.values_mut() {
+            counter.version = first;
+        }
+        self.leases.renumber(first)
+    }
+
     /// Returns all held locks, with their leases and queues.
     pub fn locks(&self) -> impl Iterator<Item = (&LockKey, &LockState)> {
         self.leases.iter()

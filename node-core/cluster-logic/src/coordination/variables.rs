@@ -32,6 +32,14 @@ impl Variables {
         &self.decisions
     }
 
+    /// Gives each current value the `version`, so that a watcher who has seen a lost write gets
+    /// the value that counts instead.
+    pub(super) fn renumber(&mut self, version: u64) {
+        for variable in self.variables.values_mut() {
+            variable.last.version = version;
+        }
+    }
+
     /// Creates a variable with `terms`; fails if the variable exists already.
     pub(super) fn register(
         &mut self,

@@ -65,6 +65,11 @@ impl Tasks {
         self.last
     }
 
+    /// Skips all ids up to `last`, which a lost generation of the Raft group may have assigned.
+    pub(crate) fn skip_ids_through(&mut self, last: u64) {
+        self.last = self.last.max(last);
+    }
+
     /// Keeps the overlay from starting an open task, by queueing it with an endless delay.
     pub(crate) fn withhold(&mut self, id: u64, clock: u64) {
         let reason = Some("it waits for the other computer".to_owned());

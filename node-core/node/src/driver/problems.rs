@@ -4,6 +4,7 @@
 //! its components for such states once a second, and reports the list whenever it has changed. Each
 //! submodule describes the problems of one component.
 
+mod copies;
 mod disk;
 mod https;
 mod leader;
@@ -110,9 +111,13 @@ impl ShellProblems {
         let survivor_problem = self.survivor.problem(Instant::now(), alone_in);
         if group.needs_recovery() {
             problems.push(survivor::removal_problem(cluster));
+        } else if let Some(source) = group.recovery_source() {
+            problems.push(copies::recovery_problem(node, source));
         } else {
             problems.extend(survivor_problem);
         }
+
+        problems.extend(copies::lag_problem(node, &group.lagging_learners()));
 
         if let Some(path) = group.damaged_journal() {
             problems.push(survivor::journal_problem(cluster, path));

@@ -171,8 +171,9 @@ impl TaskClient {
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
 
-        self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?
-            .map_err(to_propose_error)
+        let views = self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?;
+        group.wait_for_copy().await?;
+        views.map_err(to_propose_error)
     }
 
     /// Returns the distribution of tasks over agents, from the local state.

@@ -279,11 +279,11 @@ impl Primitives {
             Some((value?, read_revision))
         };
 
-        loop {
+        let value = loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
             if let Some(value) = check() {
-                return Ok(Some(value));
+                break value;
             }
 
             if !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
@@ -291,11 +291,14 @@ impl Primitives {
             }
             // Checking before the pause answers at once if this entry is the awaited one.
             if let Some(value) = check() {
-                return Ok(Some(value));
+                break value;
             }
 
             tokio::time::sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
-        }
+        };
+
+        group.wait_for_copy().await?;
+        Ok(Some(value))
     }
 }
 

@@ -13,11 +13,11 @@ use openraft::{
     raft::linearizable_read::LinearizerOption,
 };
 use tokio::{
-    sync::{mpsc, oneshot, watch},
+    sync::{mpsc, oneshot},
     time::timeout,
 };
 
-use super::{RaftGroup, copies::LearnerAcks, voters::MembershipSnapshot};
+use super::RaftGroup;
 use crate::{
     error::ProposeError, peer_client::RaftCalls, state_machine::Raft, types::ProposalBatch,
 };
@@ -53,16 +53,11 @@ pub(crate) struct ProposalBatcher {
 }
 
 impl ProposalBatcher {
-    pub(super) fn new(
-        raft: Raft,
-        membership: watch::Receiver<MembershipSnapshot>,
-        calls: &Arc<RaftCalls>,
-    ) -> Self {
+    pub(super) fn new(raft: Raft, calls: &Arc<RaftCalls>) -> Self {
         let (queue, proposals) = mpsc::channel(QUEUE_CAPACITY);
-        let learner_acks = LearnerAcks::new(&raft, membership);
         calls.tasks.spawn_critical(
             "Raft proposals",
-            run_proposal_batches(raft, Arc::clone(calls), learner_acks, proposals),
+            run_proposal_batches(raft, Arc::clone(calls), proposals),
         );
         Self { queue }
     }
@@ -82,7 +77,6 @@ impl ProposalBatcher {
 async fn run_proposal_batches(
     raft: Raft,
     calls: Arc<RaftCalls>,
-    mut learner_acks: LearnerAcks,
     mut proposals: mpsc::Receiver<QueuedProposal>,
 ) {
     while let Some(first) = proposals.recv().await {
@@ -94,15 +88,9 @@ async fn run_proposal_batches(
         let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
         let batch_result = write(&raft, ProposalBatch(entries.into()), limit).await;
 
-        // With a single voter, the entry may be on only one disk so far. We wait for the learners'
-        // copies before we report success.
-        if let Ok((index, _)) = batch_result {
-            learner_acks.wait_for_entry(index, calls.timing()).await;
-        }
-
         for (position, reply) in replies.into_iter().enumerate() {
             let result = match &batch_result {
-                Ok((_, outcomes)) => match outcomes.get(position) {
+                Ok(outcomes) => match outcomes.get(position) {
                     Some(outcome) => outcome.clone().map_err(ProposeError::Refused),
                     None => Err(ProposeError::Unknown),
                 },
@@ -148,19 +136,19 @@ fn collect_batch(
     batch
 }
 
-/// Appends a batch; returns its log index and the outcome of each proposal.
+/// Appends a batch; returns the outcome of each proposal.
 async fn write(
     raft: &Raft,
     batch: ProposalBatch,
     limit: Duration,
-) -> Result<(u64, Vec<ApplyResult>), ProposeError> {
+) -> Result<Vec<ApplyResult>, ProposeError> {
     let Ok(result) = timeout(limit, raft.client_write(batch)).await else {
         // The entry may be in the log already, and be committed later.
         return Err(ProposeError::Unknown);
     };
 
     match result {
-        Ok(response) => Ok((response.log_id.index, response.data.0)),
+        Ok(response) => Ok(response.data.0),
         Err(RaftError::APIError(
             ClientWriteError::ForwardToLeader(_)
             | ClientWriteError::ChangeMembershipError(_)

@@ -35,6 +35,7 @@ impl RaftGroup {
             | RaftRequest::Identify
             | RaftRequest::ReadIndex
             | RaftRequest::Leave
+            | RaftRequest::AwaitsRecovery
             | RaftRequest::HasOverlay => self.membership.borrow().members.contains_key(&sender),
         }
     }

@@ -41,6 +41,8 @@ pub struct MembershipSnapshot {
     pub members: BTreeMap<NodeId, Role>,
     /// Live members, without this node.
     pub alive: BTreeSet<NodeId>,
+    /// Live members that have been silent for a moment, and may soon count as down.
+    pub suspect: BTreeSet<NodeId>,
     /// Members that are portable computers. They vote only in a cluster without fixed ones.
     pub portable: BTreeSet<NodeId>,
     /// Set if this node founded the cluster.
@@ -171,6 +173,8 @@ pub(crate) struct VoterReconciler {
     next_query_at: Instant,
     /// Earliest time at which all nodes are asked for their Raft id again.
     next_full_query_at: Instant,
+    /// Earliest time at which a node with an empty store asks why it is not admitted.
+    next_recovery_query_at: Instant,
 }
 
 /// Returns how many of `members` eligible nodes should be voters. Three voters survive the loss of
@@ -219,6 +223,8 @@ impl VoterReconciler {
             leader: None,
             next_query_at: Instant::now(),
             next_full_query_at: Instant::now(),
+            // A healthy group admits a node sooner.
+            next_recovery_query_at: Instant::now() + Self::FULL_QUERY_INTERVAL,
         }
     }
 
@@ -284,6 +290,7 @@ impl VoterReconciler {
         let is_founded = metrics.membership_config.membership().voter_ids().next().is_some();
         if !is_founded {
             self.initialize_group(group).await;
+            self.find_recovery_source(group).await;
         } else if metrics.state == ServerState::Leader {
             Self::expire_leases(group).await;
             self.update_uptimes(group, metrics);
@@ -428,6 +435,14 @@ impl VoterReconciler {
         match group.raft.initialize(founder).await {
             Ok(()) => tracing::info!(cluster = ?group.cluster(), "initialised the Raft group"),
             Err(error) => tracing::debug!(%error, "cannot initialise the Raft group"),
+        }
+    }
+
+    /// Looks for a member that waits for a recovery, without which nobody would admit this node.
+    async fn find_recovery_source(&mut self, group: &RaftGroup) {
+        if self.next_recovery_query_at <= Instant::now() {
+            self.next_recovery_query_at = Instant::now() + Self::FULL_QUERY_INTERVAL;
+            group.find_recovery_source().await;
         }
     }
 

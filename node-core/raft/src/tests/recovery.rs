@@ -1,10 +1,10 @@
-//! Forced recovery, and replication from a single voter to its learner.
+//! Forced recovery.
 
 use std::time::Duration;
 
-use tokio::time::Instant;
-
-use super::{CLUSTER, CoordinationResponse, ProposeError, Site, id};
+use super::{
+    CLUSTER, CoordinationCommand, CoordinationResponse, ProposeError, Site, door_lock, holder, id,
+};
 use crate::{RaftGroupId, RecoveryError};
 
 const NEXT: RaftGroupId = RaftGroupId { generation: 77, ..CLUSTER };
@@ -44,6 +44,25 @@ async fn learner_recovers_everything_and_the_old_voter_follows() {
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 23 }));
 }
 
+/// The voter hands out a token while the learner is off, and is then lost.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fencing_token_grows_across_a_recovery() {
+    let mut site = Site::new();
+    site.start_two().await;
+    site.stop(1).await;
+    site.add(0, 1).await.unwrap();
+    let lost_token = acquire_door(&site, 0).await;
+    site.stop(0).await;
+    site.start(1, 2).await;
+    site.wait_until_learner(1).await;
+
+    site.group(1).recover(&site.path_in(NEXT, 1)).await.unwrap();
+    site.stop(1).await;
+    site.start_in(NEXT, 1, 2).await;
+
+    assert!(acquire_door(&site, 1).await > lost_token);
+}
+
 /// With a reachable majority there is nothing to recover.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn group_with_a_quorum_refuses_forced_recovery() {
@@ -81,36 +100,16 @@ async fn member_with_a_shorter_log_refuses_forced_recovery() {
     assert_eq!(longer_log_result.unwrap().lost, [id(0), id(1)]);
 }
 
-/// A write that the single voter acknowledges is also on the learner's disk. A stalled learner is
-/// awaited once, not for each write.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn voter_waits_for_the_learner() {
-    let mut site = Site::new();
-    site.start_two().await;
-    let has_caught_up = |site: &Site| {
-        let members = site.view(0).unwrap().members;
-        members
-            .iter()
-            .any(|member| member.node == id(1) && member.lag == Some(0))
+pub(super) async fn acquire_door(site: &Site, node: usize) -> u64 {
+    let command = CoordinationCommand::Acquire {
+        lock: door_lock(),
+        holder: holder(node),
+        permits: 1,
+        lease: Duration::from_mins(10),
+        wait: false,
     };
-    for round in 1..=10 {
-        site.wait_until("the learner has caught up", has_caught_up).await;
-        let started_at = Instant::now();
-        assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: round }));
-        let (_, index) = site.group(1).log.last();
-        // The voter waits for a slow disk for one second only.
-        if started_at.elapsed() < Duration::from_secs(1) {
-            assert_eq!(index, site.view(0).unwrap().last, "round {round}");
-        }
+    match site.execute(node, command).await {
+        Ok(CoordinationResponse::Held { token }) => token,
+        result => panic!("{result:?}"),
     }
-
-    site.mute(1);
-    // The length of this one wait grows with the round trips that were measured before.
-    site.add(0, 1).await.unwrap();
-    let started_at = Instant::now();
-    for round in 12..=20 {
-        assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: round }));
-    }
-
-    assert!(started_at.elapsed() < Duration::from_secs(5), "{:?}", started_at.elapsed());
 }

@@ -43,6 +43,34 @@ async fn voters_that_lost_their_disks_count_for_no_majority() {
     assert_eq!(site.add(0, 1).await, Err(ProposeError::NoQuorum { have: 1, need: 2 }));
     assert_eq!(site.counter_value(0), 1);
     assert_eq!(site.group(0).recovery().await.unwrap().lost, [id(1), id(2)]);
+    // The leader may have sent its log to one of the others, which can then recover too.
+    let has_data = |site: &Site, node| hits(site.group(node).latest_state().0.coordination()) == 1;
+    site.wait_until("all name a node with the data", |site| {
+        (0..3).all(|node| {
+            let source = site.group(node).recovery_source();
+            (0..3).any(|other| source == Some(id(other)) && has_data(site, other))
+        })
+    })
+    .await;
+}
+
+/// Nobody can refill the store of the only voter, so both nodes have to point to the recovery.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lost_store_of_the_only_voter_calls_for_a_recovery() {
+    let mut site = Site::new();
+    site.start_two().await;
+    site.add(0, 1).await.unwrap();
+    site.stop(0).await;
+    assert_eq!(site.group(1).recovery_source(), None);
+
+    site.delete_store(0);
+    site.start(0, 2).await;
+
+    site.wait_until("both name the learner", |site| {
+        (0..2).all(|node| site.group(node).recovery_source() == Some(id(1)))
+    })
+    .await;
+    assert_eq!(site.group(1).recovery().await.unwrap().revision, 1);
 }
 
 /// No peer could refill the store, so it is quarantined only on an admin's request.

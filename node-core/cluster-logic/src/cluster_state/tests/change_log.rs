@@ -224,7 +224,7 @@ fn changes_survive_encoding_and_each_generation_has_its_own() {
     let bytes = wire::to_bytes(&log.state).unwrap();
     assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
 
-    log.state.begin_generation();
+    log.state.begin_generation(Wall(0));
     log.write("mode", 2);
 
     assert_eq!(log.change_events().iter().map(|event| event.seq).collect::<Vec<_>>(), [1]);

@@ -26,7 +26,9 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
 
     let raft_fault = parts.consensus.fault().borrow().clone();
     if let Some(fault) = raft_fault {
-        problems.push(raft_store_problem(me, fault));
+        let group = parts.consensus.group();
+        let awaits_recovery = group.is_some_and(|group| group.recovery_source().is_some());
+        problems.push(raft_store_problem(me, fault, awaits_recovery));
     }
 
     problems.extend(snapshot_disk_problem(me, &parts.host.snapshot_disk()));
@@ -73,10 +75,21 @@ fn database_problem(me: NodeId, database: &Path, fault: StoreFault) -> ProblemVi
     }
 }
 
-fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
+fn raft_store_problem(me: NodeId, fault: RaftStoreFault, awaits_recovery: bool) -> ProblemView {
     let subject = Subject::Node(me);
 
     match fault {
+        RaftStoreFault::Refilling { quarantine_path } if awaits_recovery => {
+            let detail = format!(
+                "The other computers can't send the data before a recovery. The damaged files are \
+                 in {}.",
+                quarantine_path.display()
+            );
+
+            ProblemView::new(ProblemKind::DataDamaged, subject, "Damaged cluster data")
+                .detail(detail)
+                .remedy(Remedy::view_consensus())
+        }
         RaftStoreFault::Refilling { quarantine_path } => {
             let detail = format!(
                 "Other computers send the data. The damaged files are in {}.",
