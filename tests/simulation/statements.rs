@@ -8,6 +8,7 @@ use covey_types::{
     Name,
     agent::{AgentSpec, Dependency, OnLoss, PartitionClass, Runtime},
 };
+use serde_json::json;
 
 use crate::harness::{all_run, machine_of, name, setup, start_agent};
 
@@ -177,6 +178,32 @@ fn wait_for_a_stopped_dependency_is_a_problem() {
         .iter()
         .find(|problem| problem.text.starts_with("wiki waits for notes"));
     assert_eq!(problem.unwrap().remedies[0].line, "covey start notes");
+}
+
+#[test]
+fn verdict_admits_that_locks_and_variables_depend_on_the_voter() {
+    for (class, ending) in [
+        (PartitionClass::default(), "its agent continues."),
+        (PartitionClass::Exclusive, "its agent is down."),
+    ] {
+        let program = json!({ "command": ["notes"], "stdio": "json_rpc" });
+        let runtime = Runtime::Program(serde_json::from_value(program).unwrap());
+        let mut world = pair_with(AgentSpec { class, ..AgentSpec::new(notes(), runtime) });
+        let host = machine_of(&world, &notes());
+        let mut verdict_with_voter = |voter| {
+            world.send_input(0, Input::VotingMembers([world.id(voter)].into()));
+            world.run_for(Duration::from_secs(1));
+            world.node(0).unwrap().forecast().verdict.unwrap()
+        };
+
+        let without_learner = verdict_with_voter(1 - host);
+        let without_voter = verdict_with_voter(host);
+
+        assert!(without_learner.text.ends_with("its agent continues."), "{without_learner:?}");
+        let caveat = without_voter.caveat.as_ref().unwrap();
+        assert!(caveat.starts_with("Locks and variables don't work until"), "{caveat}");
+        assert!(without_voter.text.ends_with(&format!("{ending} {caveat}")), "{without_voter:?}");
+    }
 }
 
 /// Returns two computers, of which the first has started the agent.

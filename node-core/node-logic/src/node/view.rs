@@ -100,6 +100,10 @@ pub struct VerdictView {
     pub text: String,
     /// `true` if all agents of the computer continue.
     pub is_complete: bool,
+    /// Last sentence of `text`, if the agents that continue would lack their locks and variables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub caveat: Option<String>,
     /// Other things that stop with the computer, as sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<String>>")]

@@ -27,7 +27,8 @@
     if (names.length === 0 || names.length > MAX_NAMES || hasPartial) return verdict.text;
 
     const verb = names.length === 1 ? "stops" : "stop";
-    return `If ${cluster.nodeName(node)} fails, ${joinList(names).join("")} ${verb}.`;
+    const sentence = `If ${cluster.nodeName(node)} fails, ${joinList(names).join("")} ${verb}.`;
+    return verdict.caveat === undefined ? sentence : `${sentence} ${verdict.caveat}`;
   });
 
   $effect(() => {

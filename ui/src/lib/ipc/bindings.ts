@@ -12854,6 +12854,10 @@ text: string,
  */
 is_complete: boolean, 
 /**
+ * Last sentence of `text`, if the agents that continue would lack their locks and variables.
+ */
+caveat?: string, 
+/**
  * Other things that stop with the computer, as sentences.
  */
 also_stops?: Array<string>, 
