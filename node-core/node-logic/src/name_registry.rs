@@ -41,6 +41,7 @@ mod lease_requests;
 mod machine;
 mod namespace;
 mod ownership;
+mod paused;
 mod query;
 #[cfg(test)]
 mod tests;

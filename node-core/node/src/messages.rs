@@ -5,13 +5,14 @@
 //! not want to wait can *submit* a call and fetch its result later.
 
 pub(crate) mod event_feeds;
+pub(crate) mod topics;
 
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::tasks::{Queue, TaskCandidate};
 use covey_node_logic::{
     Command, Node,
-    name_registry::{MemberView, NameCommand, NameQuery, NameTerm},
+    name_registry::{NameCommand, NameQuery, NameTerm},
     outbox::NameError,
 };
 use covey_os::{entropy, task::TaskSet};
@@ -220,15 +221,6 @@ impl Messages {
                 None => return Ok(names),
             }
         }
-    }
-
-    /// Returns the members of a name group.
-    ///
-    /// # Errors
-    ///
-    /// [`AskError::Stopped`].
-    pub async fn members(&self, group: Name) -> Result<Vec<MemberView>, AskError> {
-        self.requests.read(move |node| node.registry().members(&group)).await
     }
 
     /// Adds an agent of this node to a name group, or removes it.

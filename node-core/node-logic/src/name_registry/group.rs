@@ -2,7 +2,8 @@
 //!
 //! A node publishes its memberships by gossip, in the same record type as its claims on names. But
 //! whereas only one claim on a name can win, a group can have any number of members. A membership
-//! counts while its node is live. If an agent joined, the membership also ends with that agent.
+//! counts while its node is live. If an agent joined, the membership also ends with that agent;
+//! `paused` has the exception for topics.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -28,6 +28,7 @@ use crate::{
         grants::NameGrants,
         group::GroupMember,
         lease_requests::LeaseRequests,
+        paused::PausedSubscriptions,
         waiting::{WaitReply, WaitingCommands},
     },
     outbox::{HandOffStep, InternalEvent, Liveness, NameOwner, Outbox},
@@ -44,6 +45,7 @@ pub struct Registry {
     pub(super) statuses: BTreeMap<Name, BTreeMap<NodeId, Arc<AgentStatus>>>,
     pub(super) index: NameIndex,
     pub(super) groups: Groups,
+    pub(super) paused: PausedSubscriptions,
     pub(super) changes: RecentChanges,
     pub(super) waiting_commands: WaitingCommands,
     /// Nodes with a losing claim on each name. Watchers already know of these conflicts.
@@ -83,6 +85,7 @@ impl Registry {
             statuses: BTreeMap::new(),
             index: NameIndex::default(),
             groups: Groups::default(),
+            paused: PausedSubscriptions::default(),
             changes: RecentChanges::default(),
             waiting_commands: WaitingCommands::default(),
             conflicts: BTreeMap::new(),
@@ -191,6 +194,7 @@ impl Registry {
             self.waiting_commands.next_timeout(),
             self.grants.until(),
             self.next_background_retry(),
+            self.paused.next_timeout(),
         ];
         due.into_iter().flatten().min()
     }
@@ -234,6 +238,9 @@ impl Registry {
             }
             InternalEvent::HandOff(name, _, HandOffStep::Fails) => {
                 self.handed_off.remove(name);
+            }
+            InternalEvent::AgentMakesWay(name, epoch) => {
+                self.pause_subscriptions(now, name, *epoch);
             }
             InternalEvent::AgentGone(name, epoch) => {
                 self.on_agent_gone(name, *epoch, gossip, out);
@@ -372,7 +379,7 @@ impl Registry {
     }
 
     /// Cleans up after an agent that has ended: releases its own name and the names that were
-    /// registered for it, and leaves its groups.
+    /// registered for it, and leaves its groups, except for paused subscriptions.
     fn on_agent_gone(
         &mut self,
         agent: &Name,
@@ -394,7 +401,7 @@ impl Registry {
         }
 
         for (group, member) in self.groups.of(self.me) {
-            if member.as_ref() == Some(agent) {
+            if member.as_ref() == Some(agent) && !self.is_paused(agent, group) {
                 publish_membership(group, Some(agent), None, out);
             }
         }

@@ -5,6 +5,7 @@ mod bounds;
 mod changes;
 mod groups;
 mod name_leases;
+mod paused;
 mod search;
 mod world;
 

@@ -179,7 +179,15 @@ impl Node {
 
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
         let Some(leave) = &self.graceful_leave else { return };
-        let is_synced = leave.pending.is_empty() && is_backed_up && !self.is_handing_over_address();
+        // Paused subscriptions end with this node, and publishers would then skip their agents.
+        let is_awaiting_subscribers = self
+            .registry
+            .paused_subscribers()
+            .any(|agent| self.has_other_node(agent, self.me));
+        let is_synced = leave.pending.is_empty()
+            && is_backed_up
+            && !self.is_handing_over_address()
+            && !is_awaiting_subscribers;
         if !is_synced && now.at < leave.until {
             return;
         }

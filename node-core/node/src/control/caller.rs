@@ -10,6 +10,7 @@ use covey_database::Store;
 use covey_node_logic::{Command, CommandOutcome, Node};
 use covey_runner::{AgentIdentity, JobIdentity, MeasuredWait, ProgramIdentity};
 use covey_types::{Name, NodeId, trace::TraceContext};
+use tokio::sync::watch;
 
 use super::{ApiResult, ErrorCode};
 use crate::{
@@ -46,6 +47,8 @@ pub struct Caller {
     pub(super) monitor: Monitor,
     /// Source of default leases and timeouts.
     pub(super) settings: NodeSettings,
+    /// Receiver that wakes at each change of the name registry.
+    pub(super) name_changes: watch::Receiver<u64>,
     /// Trace context of the call that the agent handles.
     pub(super) trace: Option<TraceContext>,
 }
@@ -65,6 +68,7 @@ impl Caller {
             store: node.parts.store.clone(),
             monitor: node.parts.monitor.clone(),
             settings: node.settings().clone(),
+            name_changes: node.name_changes(),
             trace: None,
         }
     }

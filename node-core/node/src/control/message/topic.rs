@@ -1,21 +1,22 @@
 //! Publish and subscribe: a message on a topic reaches all subscribed agents.
 //!
 //! Each topic is a group in the name registry: the subscribers of `news` are the members of the
-//! group `topic/news`. A subscription ends when the agent stops, so a restarted agent must
-//! subscribe again.
+//! group `topic/news`. Each instance of an agent has to subscribe. During a planned restart, update
+//! or move, messages wait until the next instance has done so.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use covey_node_logic::name_registry::NameCommand;
+use covey_node_logic::name_registry::{NameCommand, Registry};
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use ts_rs::TS;
 
-use super::{TargetOutcome, call_timeout, json, send_to_all};
+use super::{TargetOutcome, call_timeout, json};
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller},
+    messages::topics::TopicPublisher,
     rpc::RpcCall,
 };
 
@@ -37,6 +38,9 @@ pub struct Publish {
     pub timeout_ms: Option<u64>,
     /// Name under which the message is counted for rate limits; default `operator`.
     pub session: Option<Name>,
+    /// Idempotency key of the message to each subscriber, as in `agent.call`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
 }
 
 /// Delivery of a published message.
@@ -73,28 +77,43 @@ pub struct Unsubscribe {
 }
 
 pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Published> {
-    let Publish { topic, body, timeout_ms, session } = request;
+    let Publish { topic, body, timeout_ms, session, key } = request;
     let actor = caller.acting_name(session)?;
     let timeout = call_timeout(timeout_ms, caller)?;
 
-    let members = caller.messages().members(topic_group(&topic)?).await?;
-    let names = members.into_iter().filter_map(|member| member.agent).collect();
-
+    let publisher = TopicPublisher {
+        messages: caller.messages(),
+        group: topic_group(&topic)?,
+        agent: caller.agent(),
+        name_changes: &caller.name_changes,
+    };
     let params = notification_params(&topic, &body, caller.name().as_ref());
     let method: Arc<str> = MESSAGE_METHOD.into();
-    let outcomes = send_to_all(caller, names, |name| {
-        let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
-        RpcCall { actor: actor.clone(), expects_response: false, trace: caller.trace, ..call }
-    })
-    .await?;
+    let key: Option<Arc<str>> = key.map(Into::into);
 
-    let total = outcomes.len();
-    let failed: Vec<_> = outcomes
-        .into_iter()
-        .filter(|outcome| outcome.error.is_some())
-        .collect();
-    let delivered = u32::try_from(total - failed.len()).unwrap_or(u32::MAX);
-    Ok(Published { delivered, failed })
+    let _waiting = caller.begin_wait();
+    let deliveries = publisher
+        .publish(|name| RpcCall {
+            actor: actor.clone(),
+            origin: Some(caller.origin()),
+            key: key.clone(),
+            expects_response: false,
+            trace: caller.trace,
+            ..RpcCall::new(name, Arc::clone(&method), params.clone(), timeout)
+        })
+        .await?;
+
+    let mut report = Published { delivered: 0, failed: Vec::new() };
+    for (name, delivery) in deliveries {
+        match delivery {
+            Ok(_) => report.delivered += 1,
+            Err(error) => {
+                let outcome = TargetOutcome { name, answer: None, error: Some(error.into()) };
+                report.failed.push(outcome);
+            }
+        }
+    }
+    Ok(report)
 }
 
 pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<()> {
@@ -148,7 +167,7 @@ fn subscriber(caller: &Caller, agent: Option<Name>) -> ApiResult<Name> {
 
 /// Returns the name of the group whose members are the subscribers of `topic`.
 fn topic_group(topic: &Name) -> ApiResult<Name> {
-    format!("topic/{topic}")
+    format!("{}/{topic}", Registry::TOPIC_NAMESPACE)
         .parse()
         .map_err(|_| ErrorCode::bad_value("topic", topic.as_str()).into())
 }
