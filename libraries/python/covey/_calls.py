@@ -113,14 +113,25 @@ async def abroadcast(capability: str | Target, method: str, /, **params: Any) ->
 
 
 def publish(topic: str, body: Any) -> int:
-    """Sends `body` to the present subscribers of a topic, and returns how many have got it."""
+    """Sends `body` to the present subscribers of a topic, and returns how many have got it.
+
+    Raises if a subscriber could not take the message; the others have still got it.
+    """
     forbid_blocking("await covey.apublish(…)")
-    return int(request("topic.publish", topic=topic, body=body)["delivered"])
+    return _delivered(request("topic.publish", topic=topic, body=body))
 
 
 async def apublish(topic: str, body: Any) -> int:
     """Like `publish`, for `async` code."""
-    return int((await arequest("topic.publish", topic=topic, body=body))["delivered"])
+    return _delivered(await arequest("topic.publish", topic=topic, body=body))
+
+
+def _delivered(report: dict[str, Any]) -> int:
+    for outcome in report.get("failed", []):
+        # A subscriber that crashes or loses its computer must not take its publishers along.
+        if outcome["error"].get("code") != "interrupted":
+            raise from_api(outcome["error"], {"name": outcome["name"], "method": "topic.message"})
+    return int(report["delivered"])
 
 
 def _arguments(target: str | Target, method: str, params: dict[str, Any]) -> dict[str, Any]:

@@ -179,6 +179,16 @@ class Methods(InCluster):
 
         self.assertEqual(seen, seats)
 
+    def test_publisher_learns_of_a_full_mailbox_but_outlives_a_lost_subscriber(self):
+        failed = [{"name": "ann", "error": {"code": "interrupted"}}]
+        self.cluster.commands["topic.publish"] = lambda _: {"delivered": 1, "failed": failed}
+        self.assertEqual(covey.publish("sold", 1), 1)
+
+        failed.append({"name": "bob", "error": {"code": "busy"}})
+        with self.assertRaisesRegex(covey.Error, "bob") as raised:
+            covey.publish("sold", 2)
+        self.assertEqual(raised.exception.code, "busy")
+
 
 class Locks(InCluster):
     sold = covey.Variable("sold", default=0)
