@@ -5,6 +5,8 @@
 //! adds `skills` to specifications, shown as capabilities, sends an additional message to each
 //! connected peer, and uses the next format of the stores.
 
+mod state;
+
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},

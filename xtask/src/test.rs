@@ -70,7 +70,7 @@ const STAGES: &[Stage] = &[
         .needs(&[COMPILER, NODE_JS, NETWORKS, PODMAN, MODELS])
         .wants(&[BROWSER]),
     Stage::tests("versions", "two versions in one cluster", two_versions)
-        .needs(&[COMPILER, NODE_JS, NETWORKS]),
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, GIT]),
     Stage::step("bindings", "the generator reproduces the panel's types", |_| {
         bindings::check_generated()
     })
@@ -262,7 +262,7 @@ fn cluster(stage: &str, scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     workspace::require_linux()?;
     javascript::install("tests/panel")?;
 
-    build::programs(&["covey-example-shop"])?;
+    build::programs(&["covey-example-orders", "covey-example-shop"])?;
     let jobs = build::tests("cluster", &[], plan::CLUSTER_LOAD)?;
     let mut jobs = plan::CLUSTER.apply(jobs, scope)?;
     jobs.retain(|job| plan::cluster_stage(job) == stage);
@@ -306,7 +306,14 @@ fn panel_units(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
 
 #[expect(clippy::unnecessary_wraps, reason = "all stages have this signature")]
 fn python_library(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
-    let mut suites = vec!["test_agents", "test_documents.Documents", "test_documents.Types"];
+    let mut suites = vec![
+        "test_agents",
+        "test_state",
+        "test_random_blocks",
+        "test_protocol",
+        "test_documents.Documents",
+        "test_documents.Types",
+    ];
     // pip downloads the tool that builds the package.
     if scope.depth != Depth::Standard {
         suites.push("test_documents.Package");
@@ -441,8 +448,10 @@ fn two_versions(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     let mut jobs = cluster("versions", scope)?;
 
     let next_program = versions::build_next()?;
+    let old_program = versions::build_format_13()?;
     for job in &mut jobs {
         job.command.env("COVEY_NEXT", &next_program);
+        job.command.env("COVEY_FORMAT_13", &old_program);
     }
 
     Ok(jobs)

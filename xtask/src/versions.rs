@@ -1,14 +1,18 @@
-//! Build of a simulated next version: a copy of the tree with typical additions of a release.
+//! Builds of other versions: an earlier commit, and a simulated next version, which is a copy of
+//! the tree with typical additions of a release.
 //!
-//! The stage `versions` runs this build and the current one in the same cluster. That tests whether
+//! The stage `versions` runs each of them and the current one in one cluster. That tests whether
 //! a cluster keeps working while its computers are upgraded one at a time.
 
-use std::{fs, path::PathBuf};
+use std::{env, fs, path::PathBuf};
 
 use crate::{
     files, places,
-    shell::{Failure, cargo, io_failure, read},
+    shell::{Failure, cargo, cmd, io_failure, read, write},
 };
+
+/// Last commit whose database has format 13.
+const FORMAT_13_COMMIT: &str = "a2fb1409defb0d166642f102ea6ee1418ca9a224";
 
 /// Additions: file, text that occurs once in the file, and replacement.
 const ADDITIONS: [(&str, &str, &str); 14] = [
@@ -122,6 +126,48 @@ pub(crate) fn build_next() -> Result<PathBuf, Failure> {
         .run()?;
 
     Ok(target.join("debug/covey-next"))
+}
+
+/// Builds the last version that kept the state of agents in the database, and returns the path of
+/// its program. `COVEY_FORMAT_13` names such a program instead, as for a clone without history.
+pub(crate) fn build_format_13() -> Result<PathBuf, Failure> {
+    if let Some(program) = env::var_os("COVEY_FORMAT_13") {
+        return Ok(program.into());
+    }
+
+    let target = places::target();
+    let program = target.join("debug/covey-13");
+    if program.exists() {
+        return Ok(program);
+    }
+
+    let copy = files::empty_folder(target.join("format-13"))?;
+    let archive = copy.join("tree.tar");
+    cmd("git")
+        .words("archive --output")
+        .arg(&archive)
+        .arg(FORMAT_13_COMMIT)
+        .run()?;
+    cmd("tar").arg("-xf").arg(&archive).arg("-C").arg(&copy).run()?;
+
+    let manifest = copy.join("node-core/covey/Cargo.toml");
+    let renamed = "[[bin]]\nname = \"covey-13\"\n";
+    write(&manifest, &read(&manifest)?.replace("[[bin]]\nname = \"covey\"\n", renamed))?;
+
+    // Cargo tells crates apart by version and relative path, so this build would replace the
+    // libraries of the current tree under their own version.
+    let manifest = copy.join("Cargo.toml");
+    let version = "[workspace.package]\nversion = \"";
+    write(&manifest, &read(&manifest)?.replace(version, &format!("{version}13")))?;
+
+    cargo()
+        .words("build --workspace --bin covey-13 --examples")
+        .folder(copy)
+        .env("CARGO_TARGET_DIR", &target)
+        .env("CARGO_INCREMENTAL", "0")
+        .run()?;
+
+    Ok(program)
 }
 
 /// Applies the additions for `file` to its `text`. Fails if an anchor is missing or ambiguous.

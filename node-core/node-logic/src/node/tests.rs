@@ -1,5 +1,6 @@
 //! A single node, through its public API.
 
+mod conversion;
 mod events;
 mod images;
 mod jobs;
@@ -21,8 +22,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{
     agent::{
-        AgentExit, AgentPhase, AgentSpec, Builtin, ExitReason, Port, Program, RestartRule, Runtime,
-        Stdio,
+        AgentExit, AgentPhase, AgentSpec, Builtin, DataOperation, ExitReason, Port, Program,
+        RestartRule, Runtime, Stdio,
     },
     alert::AlertRule,
     certificate::Role,
@@ -264,6 +265,7 @@ struct TestNode {
     unsynced: Vec<(Ticket, Vec<StoreRecord>)>,
     disk: Vec<StoreRecord>,
     started: Vec<(Name, Epoch)>,
+    data_operations: Vec<DataOperation>,
     /// TCP ports at which the node listens for agents.
     listeners: BTreeMap<u16, Name>,
     /// TCP ports at which the node listens for its containers.
@@ -342,6 +344,7 @@ impl TestNode {
             unsynced: Vec::new(),
             disk,
             started: Vec::new(),
+            data_operations: Vec::new(),
             listeners: BTreeMap::new(),
             container_listeners: BTreeMap::new(),
             entrance: Entrance::default(),
@@ -379,6 +382,7 @@ impl TestNode {
                     assert!(!numbers.any(|number| self.listeners.contains_key(&number)));
                     self.started.push((spec.name.clone(), epoch));
                 }
+                Effect::Data { operation, .. } => self.data_operations.push(operation),
                 Effect::Reply { ticket, result } => self.replies.push((ticket, result)),
                 _ => {}
             }

@@ -15,7 +15,9 @@ use crate::{
     migration::transfer::{OutgoingTransfer, send},
     outbox::{Effect, Outbox, StoreRecord},
     records::{ConversionStage, NodeRecord, NodeRecordKey, SharedKey, SharedValue, Snapshot},
-    supervision::{Lineage, LocalView, conversion::conversion_of, desired_state, stored_agent},
+    supervision::{
+        Lineage, LocalView, conversion::conversion_of, desired_state, status_of, stored_agent,
+    },
 };
 
 /// Checkpoints on this node, and their transfers to other members.
@@ -158,6 +160,11 @@ fn carry_over(
     let record = lineage.record(me);
     if is_imported || record.is_some_and(|it| it.tips.iter().any(|tip| tip.version.set == set)) {
         return true;
+    }
+
+    // The host begins no data set while an instance uses another one.
+    if status_of(view.gossip, me, name).is_some() {
+        return false;
     }
 
     let operation = DataOperation::ImportState { set, state: checkpoint.state.clone() };
