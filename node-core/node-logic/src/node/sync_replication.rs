@@ -62,7 +62,14 @@ impl Node {
             ),
             (status, _) => describe(status, computer),
         };
-        Some(SyncReplicationView { state, text, uncovered: spec.sync_coverage().uncovered })
+
+        // All messages of an agent with a state wait for its changes.
+        let uncovered = match (spec.handoff.state, spec.ports.is_empty()) {
+            (true, true) => Vec::new(),
+            (true, false) => vec!["answers at its ports".to_owned()],
+            (false, _) => spec.sync_coverage().uncovered,
+        };
+        Some(SyncReplicationView { state, text, uncovered })
     }
 }
 
