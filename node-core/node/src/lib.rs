@@ -11,6 +11,9 @@
 //! Each service of the cluster has a module that is named for its subject. The modules form layers,
 //! which `ARCHITECTURE.md` lists.
 
+// Proving that a task is `Send` descends through the types of the host and of its HTTP clients.
+#![recursion_limit = "256"]
+
 // The tests share their harness with the extensions, which know this crate by its name.
 #[cfg(test)]
 extern crate self as covey_node;
