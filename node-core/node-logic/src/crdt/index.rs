@@ -19,6 +19,8 @@ pub(super) struct CrdtIndex {
     counters: BTreeMap<Name, BTreeSet<WriterId>>,
     /// Writers of each variable, with the size of their entries in bytes.
     variables: BTreeMap<Name, BTreeMap<WriterId, usize>>,
+    /// Variables that have a value. The others were removed, and keep only their entries.
+    existing: BTreeSet<Name>,
     bytes: usize,
 }
 
@@ -45,8 +47,18 @@ impl CrdtIndex {
         self.counters.keys()
     }
 
+    /// Returns the variables that exist.
     pub(super) fn variables(&self) -> impl ExactSizeIterator<Item = &Name> {
-        self.variables.keys()
+        self.existing.iter()
+    }
+
+    /// Records whether a variable exists, which only the entries of all its writers can tell.
+    pub(super) fn set_exists(&mut self, variable: &Name, exists: bool) {
+        if exists {
+            self.existing.insert(variable.clone());
+        } else {
+            self.existing.remove(variable);
+        }
     }
 
     pub(super) fn has_counter(&self, counter: &Name) -> bool {
@@ -54,7 +66,7 @@ impl CrdtIndex {
     }
 
     pub(super) fn has_variable(&self, variable: &Name) -> bool {
-        self.variables.contains_key(variable)
+        self.existing.contains(variable)
     }
 
     /// Returns the size of all values in bytes.

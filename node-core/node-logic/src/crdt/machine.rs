@@ -55,7 +55,7 @@ pub struct CrdtState {
 
 impl CrdtState {
     /// Maximum number of names, counted separately for counters, variables and local variables. A
-    /// removed variable counts, because its tombstone remains, but its name can be used again.
+    /// removed variable does not count.
     ///
     /// Each side of a partition may reach the limit separately.
     pub const CAPACITY: usize = 10_000;
@@ -81,7 +81,16 @@ impl CrdtState {
         self.index = CrdtIndex::default();
         for (key, value) in gossip.shared().iter() {
             self.index.update(key, value);
+            if let SharedKey::Variable(variable, _) = key {
+                self.index_existence(variable, gossip);
+            }
         }
+    }
+
+    /// Updates the index after an entry of `variable` has changed.
+    fn index_existence(&mut self, variable: &Name, gossip: &GossipState) {
+        let exists = self.variable_entries(variable, gossip).read().is_some();
+        self.index.set_exists(variable, exists);
     }
 
     /// Resets the state when this node enters another cluster as a new writer; pending entries are
@@ -248,6 +257,8 @@ impl CrdtState {
             out,
         );
 
+        self.index_existence(&variable, gossip);
+
         if is_erase {
             return Ok(CrdtOutcome::Erased);
         }
@@ -268,6 +279,9 @@ impl CrdtState {
         let InternalEvent::SharedChanged(key) = event else {
             return;
         };
+        if let SharedKey::Variable(variable, _) = key {
+            self.index_existence(variable, gossip);
+        }
         let Some(value) = gossip.shared().get(key) else { return };
         self.index.update(key, value);
 
@@ -280,6 +294,7 @@ impl CrdtState {
             let tombstone = VariableEntry::Withdrawn { count: entries.write_count(writer) };
             let own_key = SharedKey::Variable(variable.clone(), writer);
             self.store_own_entry(now, own_key, to_shared_value(tombstone), out);
+            self.index_existence(variable, gossip);
         }
     }
 

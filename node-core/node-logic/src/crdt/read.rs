@@ -47,7 +47,7 @@ impl CrdtState {
         Some((merged, entries.version()))
     }
 
-    /// Returns the names of all variables ever written, including removed variables.
+    /// Returns the names of all variables that exist.
     pub fn variables(&self) -> impl Iterator<Item = &Name> {
         self.index.variables()
     }

@@ -8,7 +8,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem::{Discriminant, discriminant},
-    ops::RangeBounds,
+    ops::{Bound, RangeBounds},
     sync::Arc,
 };
 
@@ -27,9 +27,13 @@ use crate::{
 /// only the differing buckets.
 #[derive(Clone, Debug, Default)]
 pub struct SharedValues {
-    /// Current write of each key.
+    /// Current write of each key that has a value.
     entries: BTreeMap<SharedKey, SharedEntry>,
-    /// Variants of [`SharedKey`] that have ever been in `entries`.
+    /// Current write of each deleted key. Tombstones stay forever, so scans must not visit them.
+    tombstones: BTreeMap<SharedKey, SharedEntry>,
+    /// Greatest key of a counter or variable that has ever been written.
+    last_crdt_key: Option<SharedKey>,
+    /// Variants of [`SharedKey`] that have ever been written.
     used_kinds: Vec<Discriminant<SharedKey>>,
     /// Replaced and void writes of each key, at most one per writer.
     hidden: BTreeMap<SharedKey, Vec<SharedEntry>>,
@@ -71,12 +75,10 @@ impl SharedValues {
     /// Returns the value of `key`; `None` if deleted.
     #[must_use]
     pub fn get(&self, key: &SharedKey) -> Option<&SharedValue> {
-        let value = self.current(key)?.value.known();
-        if *value == SharedValue::Deleted {
-            None
-        } else {
-            Some(value)
+        if !self.is_kind_used(key) {
+            return None;
         }
+        Some(self.entries.get(key)?.value.known())
     }
 
     /// Returns the stamp of `key`, deleted or not. Its node is the verified writer.
@@ -99,22 +101,35 @@ impl SharedValues {
     }
 
     /// Returns the current write of `key`.
+    fn current(&self, key: &SharedKey) -> Option<&SharedEntry> {
+        if !self.is_kind_used(key) {
+            return None;
+        }
+        self.entries.get(key).or_else(|| self.tombstones.get(key))
+    }
+
+    /// Returns `true` if a key of the same variant has ever been written.
     ///
     /// Most look-ups ask for something rare, such as an amendment or a failed update. They need no
     /// search in a cluster that has no value of that kind.
-    fn current(&self, key: &SharedKey) -> Option<&SharedEntry> {
-        if !self.used_kinds.contains(&discriminant(key)) {
-            return None;
-        }
-        self.entries.get(key)
+    fn is_kind_used(&self, key: &SharedKey) -> bool {
+        self.used_kinds.contains(&discriminant(key))
     }
 
     /// Iterates over all values, without deleted ones.
     pub fn iter(&self) -> impl Iterator<Item = (&SharedKey, &SharedValue)> {
-        self.entries
-            .iter()
-            .map(|(key, entry)| (key, entry.value.known()))
-            .filter(|(_, value)| **value != SharedValue::Deleted)
+        self.range(..)
+    }
+
+    /// Iterates like [`Self::iter`], but leaves out counters and variables without visiting them.
+    /// A removed variable keeps its entries, so their number has no limit.
+    pub fn without_crdts(&self) -> impl Iterator<Item = (&SharedKey, &SharedValue)> {
+        // The keys of counters and variables are adjacent, and directly follow this one.
+        let before = &SharedKey::Generation;
+        let last = self.last_crdt_key.as_ref().unwrap_or(before);
+
+        self.range(..=before)
+            .chain(self.range((Bound::Excluded(last), Bound::Unbounded)))
     }
 
     /// Iterates over the values in a range of keys, without deleted ones.
@@ -125,13 +140,13 @@ impl SharedValues {
         self.entries
             .range(keys)
             .map(|(key, entry)| (key, entry.value.known()))
-            .filter(|(_, value)| **value != SharedValue::Deleted)
     }
 
-    /// Iterates over all entries, including tombstones.
+    /// Iterates over all values, and then over all tombstones.
     pub fn entries(&self) -> impl Iterator<Item = (&SharedKey, Stamp, &SharedValue)> {
         self.entries
             .iter()
+            .chain(&self.tombstones)
             .map(|(key, entry)| (key, entry.stamp, &entry.value))
     }
 
@@ -167,6 +182,7 @@ impl SharedValues {
         let keys: BTreeSet<SharedKey> = self
             .entries
             .keys()
+            .chain(self.tombstones.keys())
             .chain(self.hidden.keys())
             .filter(|key| select(key))
             .cloned()
@@ -174,7 +190,7 @@ impl SharedValues {
 
         let mut changes = Vec::new();
         for key in keys {
-            let current = self.entries.get(&key);
+            let current = self.current(&key);
             let hidden = self.hidden.get(&key).map(Vec::as_slice).unwrap_or_default();
             let latest_valid = current
                 .into_iter()
@@ -217,7 +233,8 @@ impl SharedValues {
         let mut forgotten = Vec::new();
 
         self.hidden.retain(|key, writes| {
-            let current = self.entries.get(key).map(|entry| entry.stamp);
+            let current = self.entries.get(key).or_else(|| self.tombstones.get(key));
+            let current = current.map(|entry| entry.stamp);
             for entry in writes.extract_if(.., |entry| select(key, entry.stamp, current)) {
                 forgotten.push((key.clone(), entry.stamp.node));
             }
@@ -230,18 +247,24 @@ impl SharedValues {
     /// Replaces the current write of `key`; `None` leaves the key without one. The former write is
     /// kept as a hidden write, unless it has the same writer as the new one.
     fn set_current(&mut self, key: &SharedKey, entry: Option<SharedEntry>) {
-        if !self.used_kinds.contains(&discriminant(key)) {
+        if !self.is_kind_used(key) {
             self.used_kinds.push(discriminant(key));
+        }
+        let is_crdt = matches!(key, SharedKey::Tally(..) | SharedKey::Variable(..));
+        if is_crdt && self.last_crdt_key.as_ref() < Some(key) {
+            self.last_crdt_key = Some(key.clone());
         }
 
         let writer = entry.as_ref().map(|entry| entry.stamp.node);
-        let former = match entry {
-            Some(entry) => {
-                self.toggle_in_bucket_hash(key, &entry);
-                self.entries.insert(key.clone(), entry)
+        let former = self.entries.remove(key).or_else(|| self.tombstones.remove(key));
+        if let Some(entry) = entry {
+            self.toggle_in_bucket_hash(key, &entry);
+            if *entry.value.known() == SharedValue::Deleted {
+                self.tombstones.insert(key.clone(), entry);
+            } else {
+                self.entries.insert(key.clone(), entry);
             }
-            None => self.entries.remove(key),
-        };
+        }
 
         let mut hidden = self.hidden.remove(key).unwrap_or_default();
         if let Some(former) = former {
@@ -291,12 +314,15 @@ impl SharedValues {
         let mut keys_by_bucket: BTreeMap<u8, Vec<(SharedKey, Stamp)>> =
             bucket_ids.iter().map(|bucket| (*bucket, Vec::new())).collect();
 
-        for (key, entry) in &self.entries {
+        for (key, entry) in self.entries.iter().chain(&self.tombstones) {
             if let Some(keys) = keys_by_bucket.get_mut(&entry.bucket) {
                 keys.push((key.clone(), entry.stamp));
             }
         }
 
+        for keys in keys_by_bucket.values_mut() {
+            keys.sort();
+        }
         keys_by_bucket.into_iter().collect()
     }
 }
@@ -304,4 +330,59 @@ impl SharedValues {
 /// Returns the hash of a write. The value is left out, because the stamp identifies the write.
 fn fingerprint(key: &SharedKey, stamp: Stamp) -> u64 {
     hash(&wire::encode(&(key, stamp)))
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{Name, Wall};
+
+    use super::*;
+    use crate::records::{CounterEntry, WriterId};
+
+    #[test]
+    fn tombstone_is_synchronised_but_not_scanned() {
+        let mut values = SharedValues::default();
+        let key = SharedKey::Cleanup("a".to_owned());
+        values.merge(key.clone(), stamp(1), value());
+
+        values.merge(key.clone(), stamp(3), SharedValue::Deleted);
+
+        assert!(values.entries.is_empty());
+        assert!(!values.merge(key.clone(), stamp(2), value()));
+        assert_eq!(values.entries().collect::<Vec<_>>(), [(&key, stamp(3), &SharedValue::Deleted)]);
+        let [(bucket, _)] = values.digest()[..] else {
+            panic!("{values:?}")
+        };
+        assert_eq!(values.buckets(&[bucket]), [(bucket, vec![(key.clone(), stamp(3))])]);
+
+        assert!(values.merge(key.clone(), stamp(4), value()));
+        assert_eq!(values.entries().collect::<Vec<_>>(), [(&key, stamp(4), &value())]);
+    }
+
+    #[test]
+    fn scan_without_crdts_leaves_out_nothing_else() {
+        let mut values = SharedValues::default();
+        let others = [SharedKey::Rebalance, SharedKey::Generation, SharedKey::Freeze];
+        for key in &others {
+            values.merge(key.clone(), stamp(1), value());
+        }
+        assert!(values.without_crdts().map(|(key, _)| key).eq(&others));
+
+        for name in ["m", "z", "a"].map(|name| Name::new(name).unwrap()) {
+            values.merge(SharedKey::Variable(name.clone(), WriterId::LAST), stamp(1), value());
+            values.merge(SharedKey::Tally(name, WriterId::FIRST), stamp(1), value());
+        }
+
+        assert!(values.without_crdts().map(|(key, _)| key).eq(&others));
+        assert_eq!(values.iter().count(), 9);
+    }
+
+    fn stamp(wall: u64) -> Stamp {
+        Stamp { wall: Wall(wall), counter: 0, node: NodeId([1; 32]) }
+    }
+
+    /// Returns a value that is no tombstone. The map does not relate values to their keys.
+    fn value() -> SharedValue {
+        SharedValue::Tally(CounterEntry::default())
+    }
 }

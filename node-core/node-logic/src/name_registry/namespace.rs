@@ -36,7 +36,7 @@ impl Registry {
     pub fn namespaces(&self, gossip: &GossipState) -> Vec<NamespaceView> {
         let mut views: BTreeMap<&String, NamespaceView> = BTreeMap::new();
         // A namespace whose backend was set is listed even if no node has a name in it.
-        for (key, value) in gossip.shared().iter() {
+        for (key, value) in gossip.shared().without_crdts() {
             if let (SharedKey::Namespace(id), SharedValue::Namespace(backend)) = (key, value) {
                 views.insert(id, view(id, *backend, Vec::new()));
             }
@@ -91,7 +91,7 @@ impl Registry {
         out.write_shared(SharedKey::Cleanup(namespace.to_owned()), value);
 
         let mut agents = Vec::new();
-        for (key, _) in gossip.shared().iter() {
+        for (key, _) in gossip.shared().without_crdts() {
             let SharedKey::Spec(name) = key else { continue };
             let has_intent = gossip.shared().get(&SharedKey::Intent(name.clone())).is_some();
             if has_intent && name.namespace() == namespace {
@@ -105,7 +105,7 @@ impl Registry {
     pub fn apply_all_backends(&mut self, gossip: &GossipState, out: &mut Outbox) {
         // A known namespace whose shared value is gone has to return to the default backend.
         let mut ids: Vec<String> = self.backends.keys().cloned().collect();
-        for (key, _) in gossip.shared().iter() {
+        for (key, _) in gossip.shared().without_crdts() {
             if let SharedKey::Namespace(id) = key {
                 ids.push(id.clone());
             }

@@ -301,7 +301,7 @@ impl Node {
 
     /// Deletes the results of removed agents, and those whose snapshot is `damaged`.
     fn withdraw_agent_backups(&mut self, damaged: &BTreeSet<String>) {
-        for (key, value) in self.gossip.shared().iter() {
+        for (key, value) in self.gossip.shared().without_crdts() {
             let (SharedKey::AgentBackup(name), SharedValue::AgentBackup(backup)) = (key, value)
             else {
                 continue;
@@ -344,7 +344,7 @@ impl Node {
             return values;
         }
 
-        for (key, value) in self.gossip.shared().iter() {
+        for (key, value) in self.gossip.shared().without_crdts() {
             if matches!(
                 key,
                 SharedKey::BackupConfig

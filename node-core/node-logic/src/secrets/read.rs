@@ -165,10 +165,13 @@ pub(super) fn content_key(
 }
 
 pub(super) fn secrets(gossip: &GossipState) -> impl Iterator<Item = (&SecretName, &SealedSecret)> {
-    gossip.shared().iter().filter_map(|(key, value)| match (key, value) {
-        (SharedKey::Secret(name), SharedValue::Secret(secret)) => Some((name, &**secret)),
-        _ => None,
-    })
+    gossip
+        .shared()
+        .without_crdts()
+        .filter_map(|(key, value)| match (key, value) {
+            (SharedKey::Secret(name), SharedValue::Secret(secret)) => Some((name, &**secret)),
+            _ => None,
+        })
 }
 
 fn find<'a>(name: &SecretName, gossip: &'a GossipState) -> Option<&'a SealedSecret> {

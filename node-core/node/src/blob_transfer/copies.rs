@@ -85,7 +85,7 @@ fn files_to_keep(
     eligible: &BTreeSet<NodeId>,
 ) -> BTreeMap<String, BTreeSet<ContentId>> {
     let mut files: BTreeMap<String, BTreeSet<ContentId>> = BTreeMap::new();
-    for (key, value) in node.shared().iter() {
+    for (key, value) in node.shared().without_crdts() {
         let spec = match value {
             SharedValue::Spec(spec) => spec,
             SharedValue::SpecVersion(version) => &version.spec,

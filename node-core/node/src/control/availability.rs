@@ -37,7 +37,7 @@ pub(super) async fn report(
 ) -> ApiResult<AvailabilityReport> {
     let span = request.span_s.map_or(MAX_SPAN, Duration::from_secs);
     if span.is_zero() || span > MAX_SPAN {
-        return Err(ErrorCode::bad_value("span_s", span.as_secs().to_string()).into());
+        return Err(ErrorCode::out_of_range("span_s", span.as_secs(), 1, MAX_SPAN.as_secs()).into());
     }
 
     let name = request.name.clone();
@@ -65,7 +65,7 @@ fn scope(node: &Node, name: Option<&Name>, span: Duration) -> ReportScope {
     // An outage may involve a former member. `node.nodes()` no longer lists it, but its name is
     // still in the gossiped state.
     let mut node_names = BTreeMap::new();
-    for entry in node.shared().iter() {
+    for entry in node.shared().without_crdts() {
         if let (SharedKey::NodeName(id), SharedValue::NodeName(node_name)) = entry {
             node_names.insert(*id, node_name.clone());
         }
@@ -81,6 +81,6 @@ fn reported_agent(spec: &AgentSpec) -> ReportedAgent {
     ReportedAgent {
         name: spec.name.clone(),
         instances: spec.instances().collect(),
-        has_data: spec.data.is_some(),
+        has_data: spec.keeps_state(),
     }
 }

@@ -137,7 +137,7 @@ fn kept_key_prefix(node: &Node, authority: Option<&TlsAuthority>) -> Option<Stri
 /// Decrypts the secrets with own certificates, and skips those that this node cannot read.
 fn open_own_secrets(node: &Node) -> Vec<(SecretName, SecretValue)> {
     let mut secrets = Vec::new();
-    for entry in node.shared().iter() {
+    for entry in node.shared().without_crdts() {
         if let (SharedKey::Secret(name), SharedValue::Secret(_)) = entry
             && is_own_secret(name)
             && let Ok(opened) = node.open_secrets(std::slice::from_ref(name))

@@ -22,7 +22,7 @@ pub(super) struct TestNode {
     pub(super) me: NodeId,
     pub(super) wall: u64,
     pub(super) disk: Disk,
-    crdt: CrdtState,
+    pub(super) crdt: CrdtState,
     gossip: GossipState,
     out: Outbox,
     appends: Vec<(Ticket, Vec<StoreRecord>)>,

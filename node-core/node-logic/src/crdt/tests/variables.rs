@@ -10,7 +10,7 @@ use super::{
     site::{TestNode, write},
 };
 use crate::{
-    crdt::{CrdtCommand, CrdtScope, VariableCommand},
+    crdt::{CrdtCommand, CrdtScope, CrdtState, VariableCommand},
     outbox::CrdtOutcome,
     records::{MergeTerms, SharedValue, VariableEntry},
 };
@@ -273,6 +273,35 @@ fn name_has_one_scope_on_a_node() {
         first.execute(write_command("own", CrdtScope::Global)),
         scope_error("own", ReplicationScope::Local)
     );
+}
+
+#[test]
+fn removed_variable_does_not_count_against_the_limit() {
+    let mut first = TestNode::new(1);
+    let mut second = TestNode::new(2);
+    let set = |number: usize| CrdtCommand::Variable {
+        variable: name(&format!("v{number}")),
+        reach: CrdtScope::Global,
+        command: write("1", None),
+    };
+    let full = Err(CoordinationError::Full { capacity: CrdtState::CAPACITY });
+    first.set("1");
+    for number in 1..CrdtState::CAPACITY {
+        first.execute(set(number)).unwrap();
+        first.sync();
+    }
+    second.merge_from(&first);
+    assert_eq!(first.execute(set(0)), full);
+
+    second.erase();
+    exchange(&mut first, &mut second);
+
+    assert_eq!(first.crdt.variables().count(), CrdtState::CAPACITY - 1);
+    first.lose_power();
+    for node in [&mut first, &mut second] {
+        node.execute(set(0)).unwrap();
+        assert_eq!(node.apply(write("again", None)).err(), full.clone().err());
+    }
 }
 
 /// Returns two nodes that both have the variable, as created by the first node.
