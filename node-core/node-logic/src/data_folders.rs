@@ -43,10 +43,17 @@
 //! - **D10 A failed disk is a lost primary.** A primary steps down only for a disk that fails its
 //!   test repeatedly, and only if another member has a copy within the limit of loss. The agent
 //!   returns once a person has confirmed the disk.
+//! - **D11 One side answers.** The primary of a state that may have been cut off during a lease
+//!   acknowledges nothing alone until the standby has answered. The exception is a pair of
+//!   computers that each reach the router.
+//! - **D12 Laptops are not awaited.** A portable computer is the standby of a state only if the
+//!   agent is pinned to it, or on its way there.
+//!
+//! A person ends any wait, or lets it end by itself: see `unattended`.
 //!
 //! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`
 //! check them, `tests/simulation/synchronous.rs` checks D8 and D9, and
-//! `tests/simulation/failing_disks.rs` D10.
+//! `tests/simulation/failing_disks.rs` D10, and `tests/simulation/state.rs` D11 and D12.
 //!
 //! # Not here
 //!
@@ -65,9 +72,11 @@ mod standby;
 mod status;
 mod takeover;
 mod takeover_lease;
+pub(crate) mod unattended;
 
 pub use crate::{outbox::DataError, records::ReplicationStatus};
 pub use machine::DataService;
 pub(crate) use protection::Protection;
 pub use replacement::ReplacementProgress;
 pub use status::{DataConflict, DataRisk, DataStatus, DataWait, StoredSnapshot};
+pub use unattended::UnattendedTarget;

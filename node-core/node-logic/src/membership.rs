@@ -54,6 +54,7 @@ mod witness;
 pub use detector::PhiEstimator;
 pub use health::Health;
 pub use loss::Loss;
+pub(crate) use loss::LossSide;
 pub use machine::Membership;
 pub use peer::Peer;
 pub use roster::Roster;

@@ -241,6 +241,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::DiscardSnapshot { name, .. } => vec![SharedKey::Discarded(name.clone())],
         Command::ReplaceData { name, .. } => vec![SharedKey::Replacement(name.clone())],
         Command::AcceptDataLoss { .. }
+        | Command::SetUnattended { .. }
         | Command::Cordon { on: false, .. }
         | Command::ReportDataFailure { .. }
         | Command::DismissDataFailure { .. }

@@ -186,6 +186,10 @@ impl LocalData {
         if catalog.revision >= self.catalog.revision {
             if let Some(primary) = &catalog.primary {
                 self.adopt_primary(primary);
+            } else if let Some(forgotten) = self.catalog.primary.clone() {
+                // A first commit that arrives before the news of its agent is deleted as a leftover,
+                // and that deletion may overtake the record of the primary.
+                self.permit_repeat(&DataOperation::RecordPrimary(forgotten));
             }
             self.catalog = catalog;
         }

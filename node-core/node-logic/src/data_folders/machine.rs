@@ -50,7 +50,9 @@ use crate::{
         takeover::{LossEvidence, refutation, verdict, with_state},
     },
     membership::Loss,
-    outbox::{Effect, InternalEvent, Liveness, LogEntry, Outbox, StopReason, TakeoverDelay},
+    outbox::{
+        Effect, HandOffStep, InternalEvent, Liveness, LogEntry, Outbox, StopReason, TakeoverDelay,
+    },
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
@@ -222,6 +224,10 @@ impl DataService {
 
             InternalEvent::AgentAwaitsData(spec, epoch) => {
                 self.provide_data(spec, *epoch, view, out);
+            }
+
+            InternalEvent::HandOff(name, _, HandOffStep::Sent) if has_state(name, view) => {
+                self.mark_dirty(view.now, name).replicator.on_handed_off();
             }
 
             InternalEvent::Synced(node) => {
@@ -977,6 +983,11 @@ fn adopt_written_files(start: &mut DataStart, desired: &DesiredState<'_>, view: 
         // No earlier version has used the folder, so a failed trial has nothing to undo.
         start.trial = None;
     }
+}
+
+/// Returns `true` if the data of an agent is a state.
+fn has_state(name: &Name, view: LocalView<'_>) -> bool {
+    desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state)
 }
 
 /// Publishes this node's record about an agent's data, or withdraws it if nothing is left.

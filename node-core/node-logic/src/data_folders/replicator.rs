@@ -1,7 +1,7 @@
 //! The primary's side of synchronous replication: the commit policy, and the leases that it grants.
 //!
 //! The rule is that the host acknowledges no write alone while a takeover lease may be running
-//! (invariant D8 of `data_folders`). See `docs/internals/synchronous-replication.md`.
+//! (invariant D8 of `data_folders`), nor after it, if the standby may have used it (D11). See `docs/internals/synchronous-replication.md`.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -31,6 +31,8 @@ pub(super) struct Replicator {
     policy: Option<CommitPolicy>,
     /// Ends of the leases that may be running, by session; `None` for those of an earlier process.
     leases: BTreeMap<Option<u64>, Instant>,
+    /// Latest grant, until it is known that the standby has not used it.
+    open_grant: Option<OpenGrant>,
     /// Latest request of the standby, and the length that was granted for it.
     request: Option<(LeaseRequest, Duration)>,
     /// Reason why commits have stalled, until they succeed again.
@@ -46,6 +48,20 @@ pub(super) struct Replicator {
 pub(super) enum Absence {
     Restart,
     Sleep,
+    /// The lease has run out while the primary may have been cut off.
+    Silence,
+    /// The standby is the target of a hand-off, and has been sent all that it needs to start.
+    HandOff,
+}
+
+/// Grant of a lease that the standby has not given back.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct OpenGrant {
+    pub(super) at: Instant,
+    /// See [`LeaseRequest::lacks_witness`].
+    pub(super) lacks_witness: bool,
+    /// `true` if the contact has been interrupted since, so that the standby may have seen a loss.
+    is_in_doubt: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -99,8 +115,17 @@ impl Replicator {
 
     /// Handles the end of a sleep. An open folder can only have been taken over under a lease.
     pub(super) fn on_resumed(&mut self, is_folder_open: bool) {
-        if self.standby.is_some() && (!is_folder_open || !self.leases.is_empty()) {
+        let has_granted = !self.leases.is_empty() || self.open_grant.is_some();
+        if self.standby.is_some() && (!is_folder_open || has_granted) {
             self.absence = Some(Absence::Sleep);
+            self.stage = Stage::Interrupted;
+        }
+    }
+
+    /// Notes that the standby may start the agent without a lease.
+    pub(super) fn on_handed_off(&mut self) {
+        if self.standby.is_some() {
+            self.absence = Some(Absence::HandOff);
             self.stage = Stage::Interrupted;
         }
     }
@@ -108,7 +133,31 @@ impl Replicator {
     /// Stops waiting for the standby and for the end of its leases.
     pub(super) fn end_wait(&mut self) {
         self.absence = None;
+        self.open_grant = None;
         self.leases.clear();
+    }
+
+    /// Notes that the standby may take this node for lost.
+    pub(super) fn doubt_grant(&mut self) {
+        if let Some(grant) = &mut self.open_grant {
+            grant.is_in_doubt = true;
+        }
+    }
+
+    /// Waits for the standby beyond the end of its lease, unless `is_unused` rules a takeover out.
+    pub(super) fn settle_grant(&mut self, now: Instant, is_unused: impl FnOnce(OpenGrant) -> bool) {
+        let Some(grant) = self.open_grant else { return };
+        if self.leases.values().any(|until| now < *until) {
+            return;
+        }
+
+        if !grant.is_in_doubt || is_unused(grant) {
+            self.open_grant = None;
+            self.absence.take_if(|absence| *absence == Absence::Silence);
+        } else {
+            self.absence.get_or_insert(Absence::Silence);
+            self.interrupt();
+        }
     }
 
     /// Ends the replication, because this node is not the primary. The host keeps its policy: the
@@ -143,7 +192,9 @@ impl Replicator {
     }
 
     pub(super) fn on_return(&mut self, now: Instant, session: u64) {
-        self.leases.remove(&Some(session));
+        if self.leases.remove(&Some(session)).is_some() && self.leases.is_empty() {
+            self.open_grant = None;
+        }
         self.retry_at = now + Self::RETRY_PAUSE;
         self.interrupt();
     }
@@ -238,6 +289,8 @@ impl Replicator {
         self.request = Some((request, length));
         let until = self.leases.entry(Some(request.session)).or_default();
         *until = (*until).max(now + length + Self::MARGIN);
+        self.open_grant =
+            Some(OpenGrant { at: now, lacks_witness: request.lacks_witness, is_in_doubt: false });
 
         let (min_version, length_s) = (version.clone(), length.as_secs());
         Some(LeaseMessage::Grant(LeaseGrant { request, term, min_version, length_s }))

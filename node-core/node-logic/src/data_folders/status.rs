@@ -5,6 +5,8 @@
 //! the node that used the folder last. A folder is *open* while it may have changes that are in no
 //! snapshot, and `Lineage::present` lists the members that are online.
 
+use std::time::Duration;
+
 use covey_types::{
     agent::{Confirmation, DataLoss, DataSnapshot, PrimaryState, SnapshotCause, Version},
     ids::NodeId,
@@ -81,6 +83,8 @@ pub struct DataWait {
     /// Whether the agent cannot start without the primary at all. This happens if it works in a
     /// person's own folders, and no online member has a copy of them.
     pub needs_primary: bool,
+    /// Time until the agent continues without asking; `None` unless a person has chosen that.
+    pub ends_in: Option<Duration>,
 }
 
 /// Danger to the data of an agent.

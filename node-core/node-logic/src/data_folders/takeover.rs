@@ -78,6 +78,8 @@ pub(super) fn verdict(
         }
         // The final snapshot exists, but has not reached an online member.
         (Loss::Announced, PrimaryState::Released(_)) => return Err(TakeoverDelay::NoCurrentCopy),
+        // The lease of the standby covers every answer, so a state needs no final snapshot.
+        (Loss::Announced, _) if desired.spec.handoff.state => Duration::ZERO,
         // A primary that announced its leave without a final snapshot has later data than any copy.
         (Loss::Announced, _) => return Err(TakeoverDelay::NoFinalSnapshot),
         // If this node did not see the primary fail, the primary may well still be running.

@@ -9,6 +9,7 @@ use covey_types::{
     agent::{Primary, Version},
     ids::NodeId,
     time::{Instant, Now},
+    uplink::Witness,
 };
 
 use crate::message::{LeaseGrant, LeaseRequest};
@@ -32,13 +33,17 @@ impl TakeoverLease {
     }
 
     /// Returns the next request, if one is due.
-    pub(super) fn poll_request(&mut self, now: Now) -> Option<LeaseRequest> {
+    pub(super) fn poll_request(&mut self, now: Now, witness: Witness) -> Option<LeaseRequest> {
+        // The primary relies on what the request said about the witness.
+        let lacks_witness = witness == Witness::None;
+        self.grant
+            .take_if(|grant| grant.request.lacks_witness && !lacks_witness);
         if now.at < self.request_at {
             return None;
         }
 
         self.request_at = now.at + Self::RENEWAL_INTERVAL;
-        Some(LeaseRequest { session: self.session, at_us: now.at.0, wall: now.wall })
+        Some(LeaseRequest { session: self.session, at_us: now.at.0, wall: now.wall, lacks_witness })
     }
 
     pub(super) fn on_grant(&mut self, from: NodeId, grant: LeaseGrant) {

@@ -38,6 +38,18 @@ pub enum Loss {
     Unseen,
 }
 
+/// Position of this node against an absent member, which may be running and judging it in turn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LossSide {
+    /// The member has stopped, or this node has the majority. The member has seen no loss.
+    Prevailing,
+    /// Only the two were up, and this node has its witness. If the member has its witness too, each
+    /// has seen the loss of the other.
+    Tied,
+    /// The member may have seen the loss of this node.
+    CutOff,
+}
+
 /// Circumstances in which a present member became absent.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Absence {
@@ -133,6 +145,21 @@ impl Membership {
 
         let has_majority_stayed = absence.stayed * 2 > absence.up_before;
         has_majority_stayed && self.keeps_majority(absence)
+    }
+
+    /// Returns the side on which this node was when it lost the absent `node`. `None` if that member
+    /// has also been absent at another time after `since`, for which no evidence is left.
+    pub(crate) fn side_against(&self, now: Now, node: NodeId, since: Instant) -> Option<LossSide> {
+        let peer = self.peers.get(&node).filter(|peer| peer.present_since <= since)?;
+        let absence = peer.absence?;
+
+        Some(if absence.cause != AbsenceCause::Silent || self.has_kept_majority(node) {
+            LossSide::Prevailing
+        } else if absence.up_before == 2 && self.loss(now, node) != Some(Loss::Unseen) {
+            LossSide::Tied
+        } else {
+            LossSide::CutOff
+        })
     }
 
     /// Returns `true` if the machine of an absent member refuses connections: its node does not

@@ -21,7 +21,7 @@ pub(super) struct PublishedViews {
 }
 
 impl Membership {
-    /// Minimum interval of publications: views are for display, and no decision depends on them.
+    /// Minimum interval of publications. A member is declared down only after several seconds.
     const MIN_SEND_INTERVAL: Duration = Duration::from_millis(1_000);
 
     /// Returns the members that this node does not consider alive, except those that still have

@@ -33,6 +33,10 @@ pub struct LeaseRequest {
     pub at_us: u64,
     /// Wall time of the request. Unlike the monotonic clock, it runs during a sleep.
     pub wall: Wall,
+    /// `true` if the standby has neither a router nor a link to probe. It then never takes over from
+    /// a primary that is merely silent.
+    #[serde(default)]
+    pub lacks_witness: bool,
 }
 
 /// Lease that runs from the time of its request.

@@ -19,7 +19,7 @@ use super::default_names;
 use super::joining::OwnAgents;
 use crate::{
     crdt::{CrdtCommand, CrdtScope},
-    data_folders::DataService,
+    data_folders::{DataService, unattended},
     message::Refusal,
     migration::Migration,
     node::{Command, Node, machine::local_view, names},
@@ -54,6 +54,7 @@ impl Command {
             | Self::StartDrill { .. }
             | Self::RemoveAgent { .. }
             | Self::AcceptDataLoss { .. }
+            | Self::SetUnattended { .. }
             | Self::DiscardSnapshot { .. }
             | Self::StartAgentWithData { .. }
             | Self::RestoreAgent { .. }
@@ -240,6 +241,9 @@ impl Node {
 
             Command::AcceptDataLoss { name } => {
                 self.data.accept_loss(actor, name, local_view!(self), &mut self.out)?;
+            }
+            Command::SetUnattended { target, on } => {
+                unattended::set(target, on, local_view!(self), &mut self.out)?;
             }
             Command::DiscardSnapshot { name, id } => {
                 DataService::discard(actor, name, id, local_view!(self), &mut self.out)?;

@@ -25,6 +25,7 @@ use covey_types::{
 
 use crate::{
     crdt::CrdtCommand,
+    data_folders::UnattendedTarget,
     migration::{HandOverReason, Rebalance},
     name_registry::NameCommand,
     node::{BackupCommand, DeviceCommand, DomainCommand, ModelKeyCommand},
@@ -96,6 +97,8 @@ pub enum Command {
     RemoveAgent { name: Name },
     /// Lets an agent that waits for its absent node continue from the newest reachable snapshot.
     AcceptDataLoss { name: Name },
+    /// Lets agents continue without asking, even if the last changes may be missing, or ends that.
+    SetUnattended { target: UnattendedTarget, on: bool },
     /// Deletes one side of a conflict, or the data of a removed agent, on all members.
     DiscardSnapshot { name: Name, id: SnapshotId },
     /// Orders the replacement of an agent's files; see

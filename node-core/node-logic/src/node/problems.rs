@@ -24,6 +24,7 @@ mod outages;
 mod places;
 mod replication;
 mod thresholds;
+mod waits;
 
 use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{alert::Subject, node_summary::DiskState, time::Wall, uplink::Witness};
@@ -98,6 +99,7 @@ impl Node {
         self.add_threshold_problems(&mut problems);
         self.add_reported_problems(&mut problems, nodes);
         self.link_incidents(&mut problems, nodes);
+        self.offer_to_continue(&mut problems, nodes);
 
         problems.sort_by_key(|problem| (problem.severity, problem.kind));
         problems

@@ -196,6 +196,10 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(optional, as = "Option<bool>")]
     pub managed: bool,
+    /// `true` if its agents continue without asking, even if the last changes may be missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub unattended: bool,
     /// CPU temperature in degrees Celsius; `None` if not measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -396,6 +400,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub replication: Option<SyncReplicationView>,
+    /// `true` if it continues without asking, whatever was chosen for its computer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub unattended: bool,
     /// Folders and volumes that the agent may write to, but that no snapshot includes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<UnprotectedLocation>>")]

@@ -132,7 +132,8 @@ impl DataRecord {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicationRecord {
     pub standby: NodeId,
-    /// `true` if the primary has restarted or slept, and the standby has not answered since.
+    /// `true` if the standby may have taken over, as during a restart of the primary, and has not
+    /// answered since.
     pub is_unheard: bool,
     pub status: ReplicationStatus,
     /// `true` while responses wait for a large change to reach the standby.

@@ -1,4 +1,4 @@
-//! Synchronous replication in the data service (invariants D8 and D9 of `data_folders`).
+//! Synchronous replication in the data service (invariants D8, D9 and D11 of `data_folders`).
 //!
 //! This file connects the primary's [`Replicator`] and the standby's [`TakeoverLease`] with the
 //! members and the host. See `docs/internals/synchronous-replication.md`.
@@ -10,16 +10,18 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use super::{DataService, Evaluation};
+use super::{DataService, Evaluation, has_state};
 use crate::{
     data_folders::{
         local::LocalData,
-        replicator::{Absence, Replicator},
+        replicator::{Absence, OpenGrant, Replicator},
         standby::keepers,
         takeover_lease::TakeoverLease,
     },
+    membership::LossSide,
     message::{LeaseMessage, Message},
     outbox::{Effect, Outbox},
+    records::{NodeRecord, NodeRecordKey, PeerState},
     supervision::{DesiredState, LocalView, Supervision, status_of},
 };
 
@@ -33,6 +35,8 @@ impl DataService {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
+        let is_arriving = status_of(view.gossip, self.me, name)
+            .is_some_and(|status| status.phase == AgentPhase::Arriving);
         let local = self.mark_dirty(view.now, name);
 
         match message {
@@ -41,6 +45,8 @@ impl DataService {
                     lease.on_grant(from, grant);
                 }
             }
+            // The answer would tell the source of a hand-off that it may start the agent again.
+            LeaseMessage::Revoke { .. } if is_arriving && has_state(name, view) => {}
             LeaseMessage::Revoke { attempt } => {
                 local.lease.take_if(|lease| lease.primary == from);
 
@@ -161,7 +167,15 @@ impl Evaluation<'_> {
         out: &mut Outbox,
     ) {
         let now = self.view.now.at;
-        let LocalData { replicator, catalog, .. } = local;
+        let LocalData { replicator, catalog, primary, .. } = local;
+
+        let is_declared_lost = primary
+            .as_ref()
+            .is_some_and(|it| matches!(it.state, PrimaryState::Lost(_)));
+        let is_heard = |standby| self.view.membership.state(standby) == PeerState::Alive;
+        if is_declared_lost || !replicator.standby.is_some_and(is_heard) {
+            replicator.doubt_grant();
+        }
 
         // A takeover or a move is under way. Writes that this node acknowledged alone would lose.
         if is_active_beside(self.me, self.name, self.view) && !replicator.is_idle() {
@@ -179,6 +193,10 @@ impl Evaluation<'_> {
         });
         let wanted = self.choose_standby(desired).or(kept);
 
+        if let Some(standby) = replicator.standby {
+            replicator
+                .settle_grant(now, |grant| !self.holds_state() || self.is_unused(grant, standby));
+        }
         self.review_absence(replicator);
         replicator.advance(now, wanted, catalog.synchronous_standby, out);
         if let Some(folder) = &catalog.folder {
@@ -209,7 +227,51 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Ends the wait for the standby after a restart or a sleep, if its answer is not needed.
+    /// Returns `true` if the data is an agent's state, for which invariants D11 and D12 hold.
+    fn holds_state(&self) -> bool {
+        self.desired
+            .as_ref()
+            .is_some_and(|desired| desired.spec.handoff.state)
+    }
+
+    /// Returns `true` if this node may assume that `standby` has not taken over under `grant`.
+    fn is_unused(&self, grant: OpenGrant, standby: NodeId) -> bool {
+        match self.view.membership.side_against(self.view.now, standby, grant.at) {
+            Some(LossSide::Prevailing) => true,
+            // One of two computers has to continue when the other one fails.
+            Some(LossSide::Tied) if !self.had_third_member(standby) => true,
+            Some(LossSide::Tied | LossSide::CutOff) => grant.lacks_witness,
+            None => false,
+        }
+    }
+
+    /// Returns `true` if `standby` last reached a member other than this node, and so may have had a
+    /// majority of its own.
+    fn had_third_member(&self, standby: NodeId) -> bool {
+        let views = match self.view.gossip.record_of(standby, &NodeRecordKey::Views) {
+            Some(NodeRecord::Views(views)) => Some(views),
+            _ => None,
+        };
+
+        self.view
+            .roster
+            .iter()
+            .filter(|(node, _)| *node != self.me && *node != standby)
+            .any(|(node, _)| {
+                views
+                    .and_then(|views| views.get(&node))
+                    .is_none_or(|state| state.is_present())
+            })
+    }
+
+    /// Returns `true` if the agent may come to wait for `node`. A laptop comes and goes, so it gets
+    /// only ordinary copies of a state, unless a person has pinned the agent to it.
+    fn may_depend_on(&self, node: NodeId) -> bool {
+        let is_chosen = self.desired.as_ref().is_some_and(|it| it.intent.pin == Some(node));
+        !self.holds_state() || !self.view.is_portable(node) || is_chosen
+    }
+
+    /// Ends the wait for a standby that may have taken over, if its answer is not needed.
     fn review_absence(&self, replicator: &mut Replicator) {
         let Some((absence, standby)) = replicator.absence.zip(replicator.standby) else {
             return;
@@ -244,10 +306,17 @@ impl Evaluation<'_> {
             return Some(target);
         }
 
+        // An agent that has left this node cannot start elsewhere until a standby is named.
+        let has_left = self.phase().is_none()
+            && self
+                .lineage
+                .primary()
+                .is_some_and(|it| it.state != PrimaryState::Open);
+
         let next = DataSnapshot { node: self.me, ..self.lineage.head()?.clone() };
         keepers(&next, desired, &self.lineage, self.candidates, self.view)
             .into_iter()
-            .find(|node| *node != self.me)
+            .find(|node| *node != self.me && (has_left || self.may_depend_on(*node)))
     }
 
     fn lease_length(&self, desired: &DesiredState<'_>) -> Duration {
@@ -272,7 +341,7 @@ impl Evaluation<'_> {
         let lease = local
             .lease
             .get_or_insert_with(|| TakeoverLease::new(primary, out.random_below(u64::MAX)));
-        if let Some(request) = lease.poll_request(self.view.now) {
+        if let Some(request) = lease.poll_request(self.view.now, self.view.membership.witness()) {
             send(primary, self.name, LeaseMessage::Request(request), out);
         }
     }
@@ -315,7 +384,9 @@ impl Evaluation<'_> {
 
         let is_entitled = if primary.node == self.me {
             // A primary that is alone keeps its folder, so that it needs nobody after a restart.
-            self.lineage.present().any(|(node, _)| node != self.me)
+            self.lineage
+                .present()
+                .any(|(node, _)| node != self.me && self.may_depend_on(node))
         } else {
             self.is_named_standby() && self.view.membership.is_present(primary.node)
         };

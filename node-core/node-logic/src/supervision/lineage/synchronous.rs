@@ -74,8 +74,17 @@ impl<'a> Lineage<'a> {
 
     /// Returns the gate while a member may have continued the agent unnoticed.
     pub(crate) fn synchronous_gate(&self) -> Option<DataGate> {
-        let primary = self.primary.filter(|_| self.is_synchronous)?;
+        if !self.is_synchronous {
+            return None;
+        }
         let is_absent = |node: &NodeId| !self.view.membership.is_present(*node);
+
+        // A standby may have failed between its first commit and its record of the primary.
+        let Some(primary) = self.primary else {
+            let author = self.head?.node;
+            let is_member = self.view.roster.role(author).is_some();
+            return (is_member && is_absent(&author)).then_some(DataGate::Awaits(author));
+        };
 
         match self.unheard_standby() {
             Some(standby) if is_absent(&standby) => return Some(DataGate::Awaits(standby)),
@@ -93,7 +102,7 @@ impl<'a> Lineage<'a> {
             .map(DataGate::Awaits)
     }
 
-    /// Returns the standby from which the online primary has not heard since its start or sleep.
+    /// Returns the standby that may have taken over without the knowledge of the online primary.
     fn unheard_standby(&self) -> Option<NodeId> {
         let replication = self.replication().filter(|replication| replication.is_unheard)?;
         self.view

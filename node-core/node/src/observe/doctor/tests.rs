@@ -634,6 +634,7 @@ fn node(id: NodeId, name: &str) -> NodeView {
         certified: None,
         portable: false,
         managed: false,
+        unattended: false,
         away: false,
         temperature_c: None,
         disk_mib: None,
