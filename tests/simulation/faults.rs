@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use covey_node_logic::Command;
 use covey_simulator::{
     World,
     fault::{Fault, Faults},
@@ -45,7 +46,18 @@ fn cluster_settles_without_a_member_that_never_comes_back() {
         world.heal();
         world.power_off(4);
         // Every node detects the death at a different time.
-        world.run_for(Duration::from_secs(10));
+        world.rest();
+        world.run_for(Duration::from_secs(15));
+
+        // An agent whose state was not in sync at that moment waits for a person.
+        for agent in world.node(0).unwrap().agents() {
+            let node = world.node(0).unwrap();
+            let has_state = node.spec(&agent.id).is_some_and(|spec| spec.handoff.state);
+            if has_state && agent.should_run {
+                let command = Command::AcceptDataLoss { name: agent.id };
+                let _refused_unless_waiting = world.ask(0, command);
+            }
+        }
 
         // A node that was cut off at that moment gives the member a minute to return.
         settle_to(&mut world, SETTLE_TIMEOUT + Duration::from_mins(1), |world| {

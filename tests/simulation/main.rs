@@ -104,6 +104,8 @@ mod spares;
 #[cfg(test)]
 mod stack_leases;
 #[cfg(test)]
+mod state;
+#[cfg(test)]
 mod statements;
 #[cfg(test)]
 mod stories;

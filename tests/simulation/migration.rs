@@ -3,17 +3,17 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_node_logic::{
-    Command, CommandError, CommandOutcome, Input,
-    message::{Message, MigrationMessage, TransferId},
+    Command, CommandError, CommandOutcome,
+    data_folders::ReplicationStatus,
     migration::{ImmovableAgents, MoveState, Rebalance, RebalancePreview},
     node::NodeState,
     outbox::NameError,
-    records::{ForwardingRecord, Snapshot},
+    records::ForwardingRecord,
 };
 use covey_simulator::{
     World,
     fault::{Fault, Faults},
-    host::{InstanceState, count_of},
+    host::InstanceState,
     invariant::Violation,
     network::LinkQuality,
     workload,
@@ -74,7 +74,7 @@ fn stopped_agent_resumes_with_its_count() {
     assert_eq!(world.count(&agent), Some(100));
 }
 
-/// One instance remains, with a state at least as new as the snapshot that two nodes stored.
+/// One instance remains, with every answered call.
 #[test]
 fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
     each_seed("migration::hand_off_with", 0..1_000, |seed| {
@@ -106,59 +106,73 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
         world.boot_all();
 
         settle(&mut world, Duration::from_secs(20))?;
-        // A side of the partition without a snapshot starts with an empty state, and the later
-        // instance wins.
-        if cut.is_some() {
-            Ok(())
-        } else {
-            check_count_at_least(&world, &agent, 100)
-        }
+        check_count_at_least(&world, &agent, 100)
     });
 }
 
-/// A state that cannot be exported or restored leaves the agent in place, and an event reports
-/// the failure.
 #[test]
 fn failed_hand_off_leaves_the_agent_running_with_its_count() {
     each_seed("migration::failed_hand_off_leaves_the", 0..1_000, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 3);
         let host = host_of(&world, &agent);
         let to = (host + 1) % 3;
-        world.bad_states = if seed % 2 == 0 { 1_000 } else { 400 };
+        world.lacking.insert((to, agent.clone()));
         let target = Some(world.id(to));
         world.command(0, Command::MoveAgent { name: agent.clone(), to: target });
 
-        let mut calls = 100;
-        for _ in 0..2_000 {
-            world.run_for(Duration::from_millis(1));
-            calls += u64::from(world.call(2, &agent).is_some());
-        }
+        let calls = 100 + call_for_two_seconds(&mut world, &agent);
 
         let failure_count =
             count_events(&world, host, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
-        assert!(failure_count == 1 || seed % 2 == 1, "the hand-off failed without an event");
-        let expected_host = if failure_count == 1 { host } else { to };
+        assert_eq!(failure_count, 1, "seed {seed}");
         assert_eq!(world.instances(&agent).len(), 1, "seed {seed}");
-        assert_eq!(host_of(&world, &agent), expected_host, "seed {seed}");
+        assert_eq!(host_of(&world, &agent), host, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         assert_eq!(world.agent(2, &agent).unwrap().phase, Some(AgentPhase::Running), "seed {seed}");
         Ok(())
     });
 }
 
-/// The count is at least that of the newest snapshot on another node's disk.
 #[test]
-fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
+fn state_that_the_target_fails_to_restore_is_kept_for_the_next_start() {
+    each_seed("migration::state_that_the_target_fails", 0..1_000, |seed| {
+        let (mut world, agent) = cluster_with_counter(seed, 3);
+        let to = Some(world.id((host_of(&world, &agent) + 1) % 3));
+        world.bad_states = if seed % 2 == 0 { 1_000 } else { 400 };
+        world.command(0, Command::MoveAgent { name: agent.clone(), to });
+
+        let calls = 100 + call_for_two_seconds(&mut world, &agent);
+        world.bad_states = 0;
+
+        settle(&mut world, Duration::from_secs(20))?;
+        assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
+        Ok(())
+    });
+}
+
+/// Returns the number of calls that the agent has handled.
+fn call_for_two_seconds(world: &mut World, agent: &Name) -> u64 {
+    let mut calls = 0;
+    for _ in 0..400 {
+        world.run_for(Duration::from_millis(5));
+        calls += u64::from(world.call(2, agent).is_some());
+    }
+    calls
+}
+
+#[test]
+fn crashed_agent_resumes_with_every_answered_call_for_every_seed() {
     each_seed("migration::crashed_agent", 0..1_000, |seed| {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
         let (mut world, agent) = cluster_with_counter(seed, machines);
         for _ in 0..3 {
+            await_sync(&mut world, &agent);
             for _ in 0..seed * 37 % 150 {
                 world.run_for(Duration::from_millis(10));
                 world.call(0, &agent);
             }
             let host = host_of(&world, &agent);
-            let newest = newest_count_elsewhere(&world, &agent, host);
+            let newest = world.answered_writes().len() as u64;
 
             world.kill(host);
 
@@ -186,7 +200,7 @@ fn idle_agent_survives_the_loss_of_one_host_after_another() {
         let (mut world, agent) = cluster_with_counter(seed, 7);
 
         for _ in 0..3 {
-            world.run_for(Duration::from_secs(3));
+            await_sync(&mut world, &agent);
             world.kill(host_of(&world, &agent));
             await_restart(&mut world, &agent)?;
         }
@@ -195,7 +209,7 @@ fn idle_agent_survives_the_loss_of_one_host_after_another() {
 }
 
 #[test]
-fn idle_agent_gets_another_backup_node_after_a_restart() {
+fn idle_agent_gets_another_standby_after_a_restart() {
     each_seed("migration::idle_agent_gets", 0..200, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 5);
         let restart = Command::RestartAgent { name: agent.clone() };
@@ -203,12 +217,10 @@ fn idle_agent_gets_another_backup_node_after_a_restart() {
         world.run_for(Duration::from_secs(3));
         let host = host_of(&world, &agent);
 
-        for index in (0..5).filter(|index| *index != host) {
-            if world.machine(index).disk.snapshots.contains_key(&agent) {
-                world.kill(index);
-            }
-        }
-        world.run_for(Duration::from_secs(3));
+        let standby = await_sync(&mut world, &agent);
+        world.kill(standby);
+        world.run_for(Duration::from_secs(1));
+        assert_ne!(await_sync(&mut world, &agent), standby);
         world.kill(host);
 
         await_restart(&mut world, &agent)?;
@@ -238,190 +250,29 @@ fn stopped_agent_survives_the_loss_of_one_holder_after_another() {
     });
 }
 
-/// Each of three holders sees two other copies, and does not hear that they are being dropped.
+/// The other nodes still hear the standby, so it never counts as offline.
 #[test]
-fn holders_that_lose_each_other_keep_two_copies() {
-    each_seed("migration::holders_that_lose", 0..200, |seed| {
-        let (mut world, agent) = stopped_counter(seed, 3);
-        let first = holders(&world, &agent)[0];
-        let third = (0..3).find(|index| !holders(&world, &agent).contains(index)).unwrap();
-        let snapshot = world.machine(first).disk.snapshots[&agent].clone();
-        world.kill(third);
-        world.disk_mut(third).snapshots.insert(agent.clone(), snapshot);
-        world.boot(third);
-        world.run_for(Duration::from_millis(100 + 5 * seed));
-
-        for index in 0..3 {
-            world.isolate(&[index]);
-        }
-        world.run_for(Duration::from_secs(5));
-
-        match holders(&world, &agent) {
-            remaining if remaining.len() >= 2 => Ok(()),
-            remaining => Err(Violation::new("two copies", format!("{remaining:?}"))),
-        }
-    });
-}
-
-/// A holder that cannot reach the other one makes a third copy. If that copy were dropped as
-/// needless, it would be sent again and again.
-#[test]
-fn third_copy_of_a_stopped_agent_stays() {
-    each_seed("migration::third_copy", 0..200, |seed| {
-        let (mut world, agent) = stopped_counter(seed, 3);
-        let [first, second] = holders(&world, &agent)[..] else {
-            panic!("two holders")
-        };
-
-        world.cut(vec![(first, second), (second, first)]);
-        world.kill(first);
-        world.boot(first);
-        let has_three = |world: &World| holders(world, &agent).len() == 3;
-        assert!(world.run_until(Duration::from_secs(20), has_three));
-
-        if world.run_until(Duration::from_secs(10), |world| !has_three(world)) {
-            return Err(Violation::new("copy stays", format!("{:?}", holders(&world, &agent))));
-        }
-        Ok(())
-    });
-}
-
-/// The other nodes still hear the backup node, so it never counts as offline.
-#[test]
-fn state_goes_to_another_node_while_the_backup_node_is_out_of_reach() {
-    each_seed("migration::state_goes_to_another", 0..200, |seed| {
+fn answers_wait_for_the_lease_of_a_standby_that_is_out_of_reach() {
+    each_seed("migration::answers_wait_for_the_lease", 0..200, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 4);
-        world.run_for(Duration::from_secs(3));
-        let host = host_of(&world, &agent);
-        let backup_node = holders(&world, &agent)
-            .into_iter()
-            .find(|&index| index != host)
-            .unwrap();
+        let (host, standby) = (host_of(&world, &agent), await_sync(&mut world, &agent));
 
-        world.cut(vec![(host, backup_node), (backup_node, host)]);
+        world.cut(vec![(host, standby), (standby, host)]);
         for _ in 0..50 {
             assert!(world.call(host, &agent).is_some());
         }
-        world.run_for(Duration::from_secs(5));
-        world.kill(host);
         world.run_for(Duration::from_secs(10));
+        assert_eq!(world.answered_writes().len(), 100, "seed {seed}");
+        world.run_for(Duration::from_secs(10));
+        assert_eq!(world.answered_writes().len(), 150, "seed {seed}");
 
-        await_restart(&mut world, &agent)?;
+        world.kill(host);
+        world.run_for(Duration::from_secs(30));
+        assert_eq!(running_count(&world, &agent), 0, "seed {seed}");
+        world.heal();
+        settle(&mut world, Duration::from_secs(20))?;
         check_count_at_least(&world, &agent, 150)
     });
-}
-
-/// The host is lost before it notices that it reaches only one other node. That node hears of the
-/// first snapshot, so the agent would wait for the host unless the node also got the state.
-#[test]
-fn first_state_survives_a_host_that_reaches_only_one_other_node() {
-    each_seed("migration::first_state_survives", 0..200, |seed| {
-        let mut world = World::cluster(setup(seed, 5));
-        let agent = name("counter");
-        start(&mut world, stateful(&agent));
-        let host = host_of(&world, &agent);
-        // The first snapshot is then due before any heartbeat is overdue.
-        world.run_for(Duration::from_millis(600));
-        assert!(holders(&world, &agent).is_empty(), "seed {seed}");
-
-        let reachable = (host + 1 + usize::try_from(seed % 4).unwrap()) % 5;
-        let others = (0..5).filter(|&index| index != host && index != reachable);
-        world.cut(others.flat_map(|index| [(host, index), (index, host)]).collect());
-        assert!(world.call(host, &agent).is_some());
-        let is_stored = |world: &World| holders(world, &agent).contains(&host);
-        assert!(world.run_until(Duration::from_secs(2), is_stored), "seed {seed}");
-        world.run_for(Duration::from_millis(200));
-
-        world.power_off(host);
-        world.run_for(Duration::from_secs(10));
-
-        await_restart(&mut world, &agent)?;
-        check_count_at_least(&world, &agent, 1)
-    });
-}
-
-/// The host sends its later snapshots to the node that ranks next after the backup node. If that
-/// node dropped its copy because of another spare, the host would send it again and again.
-#[test]
-fn one_spare_copy_stays_while_the_backup_node_is_out_of_reach() {
-    each_seed("migration::one_spare_copy_stays", 0..200, |seed| {
-        let (mut rehearsal, agent) = cluster_with_counter(seed, 5);
-        rehearsal.run_for(Duration::from_secs(3));
-        let host = host_of(&rehearsal, &agent);
-        let other_holder = |world: &World| {
-            let mut holders = holders(world, &agent);
-            holders.retain(|&index| index != host);
-            assert_eq!(holders.len(), 1, "seed {seed}: {holders:?}");
-            holders[0]
-        };
-        let backup_node = other_holder(&rehearsal);
-
-        let (mut world, _) = cluster_with_counter(seed, 5);
-        world.cut(vec![(host, backup_node), (backup_node, host)]);
-        world.run_for(Duration::from_secs(5));
-
-        let spare = other_holder(&world);
-        for _ in 0..100 {
-            world.run_for(Duration::from_millis(50));
-            assert_eq!(other_holder(&world), spare, "seed {seed}");
-        }
-        Ok(())
-    });
-}
-
-/// The final snapshot is also the first one, and misses the backup node.
-#[test]
-fn spare_copies_of_a_stopped_agent_are_withdrawn_but_for_one() {
-    each_seed("migration::spare_copies_of_a_stopped", 0..200, |seed| {
-        let (mut rehearsal, agent) = cluster_with_counter(seed, 5);
-        rehearsal.run_for(Duration::from_secs(3));
-        let host = host_of(&rehearsal, &agent);
-        let backup_node = holders(&rehearsal, &agent)
-            .into_iter()
-            .find(|&index| index != host)
-            .unwrap();
-
-        let (mut world, _) = cluster_with_counter(seed, 5);
-        world.cut(vec![(host, backup_node), (backup_node, host)]);
-        let stop = Command::StopAgent { name: agent.clone() };
-        assert_eq!(world.ask(host, stop), Some(Ok(CommandOutcome::Done)));
-        world.run_for(Duration::from_secs(5));
-        assert_eq!(holders(&world, &agent).len(), 2, "seed {seed}");
-
-        world.power_off(host);
-        world.run_for(Duration::from_secs(10));
-        let resume = Command::ResumeAgent { name: agent.clone() };
-        assert_eq!(world.ask(backup_node, resume), Some(Ok(CommandOutcome::Done)));
-        await_restart(&mut world, &agent)?;
-        check_count_at_least(&world, &agent, 100)
-    });
-}
-
-/// The host counts on every copy that a node has published.
-#[test]
-fn snapshot_that_arrives_before_the_news_of_its_agent_is_kept() {
-    let mut world = World::cluster(setup(1, 3));
-    let agent = name("counter");
-    let cut = world.isolate(&[2]);
-    let pin = Some(world.id(0));
-    let start = Command::StartAgent { spec: Box::new(stateful(&agent)), pin, replace: false };
-    assert_eq!(world.ask(0, start), Some(Ok(CommandOutcome::Done)));
-    assert!(world.run_until(Duration::from_secs(20), |world| running_count(world, &agent) == 1));
-    assert!(world.call(0, &agent).is_some());
-    world.run_for(Duration::from_secs(2));
-    let snapshot = world.machine(0).disk.snapshots[&agent].clone();
-
-    deliver_snapshot(&mut world, 0, 2, &agent, snapshot);
-    world.run_for(Duration::from_secs(5));
-
-    assert!(world.agent(2, &agent).is_none());
-    assert!(holders(&world, &agent).contains(&2));
-
-    // The node never sees the agent, and still learns that the snapshot is obsolete.
-    let removal = Command::RemoveAgent { name: agent.clone() };
-    assert_eq!(world.ask(0, removal), Some(Ok(CommandOutcome::Done)));
-    world.restore_link(cut);
-    assert!(world.run_until(Duration::from_secs(30), |world| holders(world, &agent).is_empty()));
 }
 
 /// The observer misses that the restarted host reports its snapshot and then deletes it.
@@ -471,7 +322,7 @@ fn snapshots_survive_a_full_shutdown() {
     });
 }
 
-/// At rest, exactly two nodes keep the snapshot.
+/// Once the cluster has settled, a change reaches exactly two nodes.
 #[test]
 fn two_nodes_keep_the_snapshot() {
     each_seed("migration::two_nodes_keep_the_snapshot", 0..200, |seed| {
@@ -483,47 +334,12 @@ fn two_nodes_keep_the_snapshot() {
         world.boot(host);
         settle(&mut world, Duration::from_secs(20)).unwrap();
 
-        let hosts: Vec<_> = (0..5)
-            .filter_map(|index| world.node(index)?.snapshot_version(&agent))
-            .collect();
+        assert!(world.call(0, &agent).is_some());
+        world.run_for(Duration::from_secs(3));
 
-        assert_eq!(hosts.len(), 2, "seed {seed}: {hosts:?}");
-        assert_eq!(hosts[0], hosts[1], "seed {seed}");
+        let newest = world.node(0).unwrap().data_status(&agent).unwrap().newest.unwrap();
+        assert_eq!(newest.nodes.len(), 2, "seed {seed}: {newest:?}");
         Ok(())
-    });
-}
-
-/// The loser of a partition sends the last state to the winner once, before it stops.
-#[test]
-fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
-    each_seed("migration::state_of_the_losing", 0..1_000, |seed| {
-        let (mut world, agent) = cluster_with_counter(seed, 5);
-        let loser = host_of(&world, &agent);
-        let cut = world.isolate(&[loser]);
-        let ran_twice =
-            world.run_until(Duration::from_secs(10), |world| running_count(world, &agent) == 2);
-        for _ in 0..=seed % 7 {
-            world.call(loser, &agent);
-        }
-        // By then both sides have detected the partition, and the isolated instance will lose.
-        world.run_for(Duration::from_micros(3_000_000 + seed * 6_131 % 1_000_000));
-        let loser_count = world
-            .machine(loser)
-            .process
-            .as_ref()
-            .and_then(|process| process.host.count(&agent));
-        world.restore_link(cut);
-
-        settle(&mut world, Duration::from_secs(20))?;
-        let offers = world.merges.iter().filter(|merge| Some(merge.count) == loser_count);
-        // Every instance but the winner has lost and may offer one state, so there are fewer merges
-        // than starts.
-        let is_offered_once = offers.count() == 1 && world.merges.len() < world.starts.len();
-        if ran_twice && is_offered_once {
-            return Ok(());
-        }
-        let details = format!("{:?} of {:?}, not {loser_count:?}", world.merges, world.starts);
-        Err(Violation::new("offered once", details))
     });
 }
 
@@ -574,7 +390,7 @@ fn agent_waits_for_the_computers_that_have_its_state() {
         let is_power_cut = seed.is_multiple_of(2);
         let (mut world, agent) = cluster_with_counter(seed, 3);
         world.run_for(Duration::from_mins(10));
-        let has_copy = |index: &usize| world.machine(*index).disk.snapshots.contains_key(&agent);
+        let has_copy = |index: &usize| holders(&world, &agent).contains(index);
         let (holders, others): (Vec<usize>, Vec<usize>) = (0..3).partition(has_copy);
 
         for index in holders {
@@ -645,7 +461,6 @@ fn drain_stops_what_is_left_at_its_deadline() {
     each_seed("migration::drain_stops_what_is_left_at", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let stuck = name("stuck");
-        world.slow_calls.insert(stuck.clone(), Duration::from_secs(14));
         start_on(&mut world, stateful(&stuck), 1);
         let plain = name("plain");
         start_on(&mut world, workload::spec(plain.clone()), 1);
@@ -653,16 +468,15 @@ fn drain_stops_what_is_left_at_its_deadline() {
             let _answered_later = world.call(0, &stuck);
         }
         world.run_for(Duration::from_millis(2_500));
-        world.bad_states = 1_000;
+        world.slow_starts.insert(stuck.clone(), Duration::from_secs(14));
         let node = world.id(1);
 
         world.ask(0, Command::Drain { node, deadline: Duration::from_secs(6) });
         world.run_for(Duration::from_secs(2));
         assert_eq!(agent_count_on(&world, 1), 1, "seed {seed}: the plain one is gone at once");
+        world.slow_starts.clear();
         // The clocks of two nodes differ by at most two seconds.
-        world.run_for(Duration::from_secs(6));
-        world.bad_states = 0;
-        world.run_for(Duration::from_secs(3));
+        world.run_for(Duration::from_secs(9));
 
         assert_eq!(agent_count_on(&world, 1), 0, "seed {seed}");
         assert_eq!(world.count(&stuck), Some(5), "seed {seed}");
@@ -941,15 +755,6 @@ fn check_count_at_least(world: &World, agent: &Name, min_count: u64) -> Result<(
     }
 }
 
-/// Newest count of an agent on the disks of other machines.
-fn newest_count_elsewhere(world: &World, agent: &Name, host: usize) -> u64 {
-    let others = world.live().filter(|(index, _)| *index != host);
-    let counts = others.filter_map(|(index, _)| {
-        Some(count_of(&world.machine(index).disk.snapshots.get(agent)?.state))
-    });
-    counts.max().unwrap_or(0)
-}
-
 /// Number of running instances of an agent.
 fn running_count(world: &World, agent: &Name) -> usize {
     let instances = world.live().flat_map(|(_, process)| process.host.instances());
@@ -965,7 +770,7 @@ fn agent_count_on(world: &World, index: usize) -> usize {
     agents.iter().filter(|agent| agent.node == Some(id)).count()
 }
 
-/// Returns a cluster with a stateful agent that has handled a hundred messages.
+/// Returns a cluster with a stateful agent that has answered a hundred calls, and is in sync.
 fn cluster_with_counter(seed: u64, machines: usize) -> (World, Name) {
     let mut world = World::cluster(setup(seed, machines));
     let agent = name("counter");
@@ -973,7 +778,25 @@ fn cluster_with_counter(seed: u64, machines: usize) -> (World, Name) {
     for _ in 0..100 {
         assert!(world.call(0, &agent).is_some());
     }
+    await_sync(&mut world, &agent);
+    assert_eq!(world.answered_writes().len(), 100);
     (world, agent)
+}
+
+/// Waits until the standby of an agent may take it over, and returns that machine.
+fn await_sync(world: &mut World, agent: &Name) -> usize {
+    let standby = |world: &World| {
+        let (host, _) = *world.instances(agent).first()?;
+        match world.node(host)?.data_status(agent)?.replication? {
+            ReplicationStatus::InSync { standby } => world.index(standby),
+            _ => None,
+        }
+    };
+    assert!(world.run_until(Duration::from_secs(30), |world| standby(world).is_some()));
+
+    // The grant of the lease is still on its way.
+    world.run_for(Duration::from_millis(50));
+    standby(world).unwrap()
 }
 
 /// Like `cluster_with_counter`, with an agent that has been stopped.
@@ -989,21 +812,8 @@ fn stopped_counter(seed: u64, machines: usize) -> (World, Name) {
 fn holders(world: &World, agent: &Name) -> Vec<usize> {
     let running = world.live().map(|(index, _)| index);
     running
-        .filter(|&index| world.machine(index).disk.snapshots.contains_key(agent))
+        .filter(|&index| !world.catalog(index, agent).snapshots.is_empty())
         .collect()
-}
-
-/// Passes a snapshot from one machine to another, whether they are connected or not.
-fn deliver_snapshot(world: &mut World, from: usize, to: usize, agent: &Name, snapshot: Snapshot) {
-    let (from, id) = (world.id(from), TransferId(1));
-    let total = u32::try_from(snapshot.state.len()).unwrap();
-    let messages = [
-        MigrationMessage::StoreSnapshot { id, name: agent.clone(), version: snapshot.version },
-        MigrationMessage::Chunk { id, at: 0, total, bytes: snapshot.state },
-    ];
-    for message in messages {
-        world.send_input(to, Input::Message { from, message: Message::Migration(message) });
-    }
 }
 
 fn start(world: &mut World, spec: AgentSpec) {
@@ -1024,7 +834,7 @@ fn start_at(world: &mut World, spec: AgentSpec, pin: Option<NodeId>) {
 }
 
 fn stateful(name: &Name) -> AgentSpec {
-    let handoff = Handoff { state: true, ..Handoff::default() };
+    let handoff = Handoff::STATE;
     AgentSpec { handoff, ..workload::spec(name.clone()) }
 }
 

@@ -54,7 +54,7 @@ fn users_and_the_end_of_a_freeze_place_agents_again() {
 fn frozen_cluster(seed: u64) -> (World, Name) {
     let mut world = World::cluster(setup(seed, 3));
     let agent = name("counter");
-    let handoff = Handoff { state: true, ..Handoff::default() };
+    let handoff = Handoff::STATE;
     start_agent(&mut world, 0, AgentSpec { handoff, ..workload::spec(agent.clone()) });
     assert!(all_run(&mut world, std::slice::from_ref(&agent), TIMEOUT));
     assert_eq!(world.ask(0, Command::Freeze { on: true }), Some(Ok(CommandOutcome::Done)));

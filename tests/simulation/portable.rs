@@ -40,7 +40,7 @@ fn laptop_is_the_last_choice_for_agents_of_others() {
         for (agent, strategy) in names.iter().zip(strategies.into_iter().cycle()) {
             let mut spec = workload::spec(agent.clone());
             spec.placement.strategy = strategy;
-            spec.handoff = Handoff { state: true, ..Handoff::default() };
+            spec.handoff = Handoff::STATE;
             start_agent(&mut world, DESKTOP, spec);
         }
         assert!(all_run(&mut world, &names, SOON));
@@ -49,7 +49,11 @@ fn laptop_is_the_last_choice_for_agents_of_others() {
 
         let laptop = world.node(LAPTOP).unwrap();
         assert!(names.iter().all(|agent| machine_of(&world, agent) != LAPTOP));
-        assert!(names.iter().all(|agent| laptop.snapshot_version(agent).is_none()));
+        assert!(
+            names
+                .iter()
+                .all(|agent| world.catalog(LAPTOP, agent).snapshots.is_empty())
+        );
         assert!(
             laptop
                 .preview_rebalance()

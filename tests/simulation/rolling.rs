@@ -37,7 +37,7 @@ pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
     let mut world = World::cluster(setup);
     let counters: Vec<Name> = (0..COUNTERS).map(|n| name(&format!("counter-{n}"))).collect();
     for counter in &counters {
-        let handoff = Handoff { state: true, ..Handoff::default() };
+        let handoff = Handoff::STATE;
         start_agent(&mut world, 0, AgentSpec { handoff, ..workload::spec(counter.clone()) });
     }
     assert!(all_run(&mut world, &counters, Duration::from_secs(20)));

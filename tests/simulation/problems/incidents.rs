@@ -2,12 +2,14 @@
 
 use covey_node_logic::{
     Command, CommandOutcome,
-    problems::{ProblemKind, ProblemView},
+    problems::{ProblemKind, ProblemView, RemedyAction},
 };
 use covey_simulator::workload;
 use covey_types::{
     Name,
-    agent::{AgentSpec, DataFolder, MountRecord, Program, Project, ProjectService, Runtime},
+    agent::{
+        AgentSpec, DataFolder, Handoff, MountRecord, Program, Project, ProjectService, Runtime,
+    },
 };
 
 use super::{NOTHING, home::Home};
@@ -108,6 +110,34 @@ fn standby_that_is_switched_off_is_one_message() {
     home.run(300);
 
     assert_eq!(home.phone.take(), [format!("{standby} is off or asleep")]);
+}
+
+#[test]
+fn wait_of_several_agents_is_one_entry_and_one_message_with_one_button() {
+    let mut home = Home::new(0, 2);
+    let server = home.name(SERVER);
+    let names = vec![name("orders"), name("stock")];
+    for agent in &names {
+        let spec = Box::new(AgentSpec { handoff: Handoff::STATE, ..workload::spec(agent.clone()) });
+        let pin = Some(home.world.id(SERVER));
+        home.world
+            .ask(SERVER, Command::StartAgent { spec, pin, replace: false });
+    }
+    home.run(20);
+
+    (0..2).for_each(|machine| home.world.power_off(machine));
+    home.run(1);
+    home.world.boot(1);
+    home.run(300);
+
+    let entry = only_entry(&home);
+    assert_eq!(entry.remedies.last().unwrap().action, Some(RemedyAction::ContinueAnyway { names }));
+    assert_eq!(home.phone.take(), [entry.text]);
+    let stake = format!(
+        "The newest data of orders and stock may be on {server}. If you continue anyway, changes \
+         that are only on {server} will be missing."
+    );
+    assert!(home.phone.detail.starts_with(&stake), "{}", home.phone.detail);
 }
 
 #[test]

@@ -10,7 +10,7 @@
 //! time, and timers advance.
 //!
 //! [`linear`] checks call histories for linearizability, from simulated Raft groups and from real
-//! processes.
+//! processes. [`saved`] checks that an agent has kept each change that it answered, exactly once.
 //!
 //! # Not here
 //!
@@ -29,6 +29,7 @@ pub mod oracle;
 pub mod planted;
 pub mod process;
 pub mod rng;
+pub mod saved;
 pub mod trace;
 pub mod traffic;
 pub mod world;

@@ -28,6 +28,10 @@ pub enum Planted {
     StaleCleanup,
     /// Extends every lease on names by an hour and ignores its end.
     EndlessLease,
+    /// Answers a call before its change is in a commit.
+    EarlyAnswer,
+    /// Runs a retried call again, although the state has its idempotency key.
+    IgnoredKeys,
 }
 
 impl Planted {

@@ -40,7 +40,7 @@ pub use self::{
     data::{DiskFailure, Write},
     disks::DiskImage,
     router::Gateway,
-    shell::{Merge, Start},
+    shell::Start,
 };
 use crate::{
     disk::Disk,
@@ -114,8 +114,6 @@ pub struct World {
     pub network: Network,
     /// Requested starts of agents, in order.
     pub starts: Vec<Start>,
-    /// Merged states of losing instances, in order.
-    pub merges: Vec<Merge>,
     /// Effects with their machines, in order; recorded once a test has set this to `Some`.
     pub recorded_effects: Option<Vec<(usize, Effect)>>,
     /// Schedule of faults.
@@ -143,7 +141,7 @@ pub struct World {
     pub full_disks: BTreeSet<usize>,
     /// Agents that write to their data folder when they start.
     pub writing_at_start: BTreeSet<Name>,
-    /// Probability, per thousand, that an agent fails to export or to restore its state.
+    /// Probability, per thousand, that an agent fails to restore its state.
     pub bad_states: u32,
     /// Number of messages sent on streams.
     pub sent: u64,
@@ -206,7 +204,6 @@ impl World {
             meters: vec![meter::Meter::default(); if setup.measured { setup.machines } else { 0 }],
             network,
             starts: Vec::new(),
-            merges: Vec::new(),
             recorded_effects: None,
             faults: None,
             workload: None,

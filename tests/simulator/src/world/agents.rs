@@ -1,5 +1,4 @@
-//! Agent hosts of the world: start, stop and suspend agents, and transfer their state, which is a
-//! count of messages.
+//! Agent hosts of the world: start, stop and call agents. The data of an agent is in `data`.
 
 use std::time::Duration;
 
@@ -59,7 +58,7 @@ impl World {
             process.host.start(spec, epoch);
         }
         let refusal = spec.home_of_data().and_then(|_| self.check_original(machine, &name));
-        if spec.data.is_some() && refusal.is_none() {
+        if spec.keeps_state() && refusal.is_none() {
             self.begin_data_instance(machine, spec, epoch);
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
@@ -93,7 +92,7 @@ impl World {
         }
         if spec.keeps_state() {
             let delay = micros(self.snapshot_interval);
-            self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });
+            self.after(delay, SimEvent::Snapshot { machine, boot_count, name, epoch });
         }
     }
 
@@ -122,33 +121,24 @@ impl World {
         machine: usize,
         name: Name,
         epoch: Epoch,
-        state: Option<AgentState>,
+        state: Option<&AgentState>,
     ) {
-        match state.as_ref().and_then(DataStart::from_state) {
-            Some(start) => {
-                self.schedule_data_step(machine, name, DataStep::Open(epoch, Box::new(start)));
-            }
-            None => self.pass_state_to_host(machine, name, epoch, state),
-        }
+        let start = state.and_then(DataStart::from_state);
+        let start = start.unwrap_or_else(|| panic!("host: {name} starts without its data"));
+        self.schedule_data_step(machine, name, DataStep::Open(epoch, Box::new(start)));
     }
 
-    pub(super) fn pass_state_to_host(
-        &mut self,
-        machine: usize,
-        name: Name,
-        epoch: Epoch,
-        state: Option<AgentState>,
-    ) {
+    /// Lets an instance continue from the data that its host has opened.
+    pub(super) fn restore_count(&mut self, machine: usize, name: Name, epoch: Epoch, count: u64) {
         let boot_count = self.machine(machine).boot_count;
-        let has_state = state.is_some();
         let Some(process) = &mut self.machine_mut(machine).process else {
             return;
         };
-        if !process.host.restore_state(&name, epoch, state) {
+        if !process.host.restore_count(&name, epoch, count) {
             return;
         }
         let delay = self.rng.log_micros(500, 20_000);
-        if has_state && self.rng.chance(self.bad_states) {
+        if self.rng.chance(self.bad_states) {
             let reason = ExitReason::NotStarted { error: "it cannot read its state".to_owned() };
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         } else {
@@ -156,105 +146,76 @@ impl World {
         }
     }
 
+    /// Ends an instance for a hand-off, once it has finished its calls.
     pub(super) fn suspend_agent(&mut self, machine: usize, name: Name, epoch: Epoch) {
-        if self.has_data(machine, &name, epoch) {
-            self.begin_data_hand_off(machine, &name);
-            return self.stop_agent(machine, name, epoch, Duration::from_secs(1));
+        if !self.has_data(machine, &name, epoch) {
+            return;
         }
-        let boot_count = self.machine(machine).boot_count;
-        let Some(process) = &mut self.machine_mut(machine).process else {
-            return;
-        };
-        let Some(nth) = process.host.suspend(&name, epoch) else {
-            return;
-        };
-        let max_call_duration = self
-            .slow_calls
-            .get(&name)
-            .copied()
-            .unwrap_or(Duration::from_millis(50));
-        let delay = self.rng.log_micros(500, micros(max_call_duration).max(500));
-        self.after(delay, SimEvent::Suspended { machine, boot_count, name, epoch, nth });
+
+        self.begin_data_hand_off(machine, &name);
+        if self.holds_state(machine, &name) {
+            let max_delay = self.slow_calls.get(&name).copied().map_or(50_000, micros);
+            self.end_agent_within(machine, name, epoch, max_delay);
+        } else {
+            self.stop_agent(machine, name, epoch, Duration::from_secs(1));
+        }
     }
 
-    pub(super) fn complete_suspension(
+    /// Takes the periodic snapshot of an instance, and schedules the next one.
+    pub(super) fn snapshot_agent(
         &mut self,
         machine: usize,
         boot_count: u64,
         name: Name,
         epoch: Epoch,
-        nth: u64,
     ) {
-        let Some(process) = self.process_mut(machine, boot_count) else {
-            return;
-        };
-        let Some(state) = process.host.suspended_state(&name, epoch, nth) else {
-            return;
-        };
-        let fails = self.rng.chance(self.bad_states);
-        let result = if fails {
-            Err("the agent exported no state".to_owned())
-        } else {
-            Ok(state)
-        };
-        self.deliver(machine, boot_count, Input::AgentSuspended { name, epoch, result });
-    }
-
-    pub(super) fn checkpoint(&mut self, machine: usize, boot_count: u64, name: Name, epoch: Epoch) {
-        let Some(process) = self.process_mut(machine, boot_count) else {
-            return;
-        };
-        if !process
-            .host
-            .instances()
-            .any(|instance| (instance.0, instance.1) == (&name, epoch))
+        if self.process_mut(machine, boot_count).is_none() || !self.has_data(machine, &name, epoch)
         {
             return;
         }
-        let state = process.host.snapshot(&name, epoch);
-        if self.has_data(machine, &name, epoch) {
-            self.snapshot_running_folder(machine, &name);
-        } else if let Some(state) = state {
-            let name = name.clone();
-            self.deliver(machine, boot_count, Input::AgentSnapshot { name, epoch, state });
-        }
+
+        self.snapshot_running_folder(machine, &name);
         let delay = micros(self.snapshot_interval);
-        self.after(delay, SimEvent::Checkpoint { machine, boot_count, name, epoch });
+        self.after(delay, SimEvent::Snapshot { machine, boot_count, name, epoch });
     }
 
     pub(super) fn stop_agent(&mut self, machine: usize, name: Name, epoch: Epoch, grace: Duration) {
-        let boot_count = self.machine(machine).boot_count;
         // One stop in twenty may take the whole grace period.
         let max_delay = if self.rng.chance(50) { micros(grace) } else { 50_000 };
-        let delay = self.rng.log_micros(500, max_delay.max(1_000));
+        self.end_agent_within(machine, name, epoch, max_delay);
+    }
+
+    fn end_agent_within(&mut self, machine: usize, name: Name, epoch: Epoch, max_micros: u64) {
+        let boot_count = self.machine(machine).boot_count;
+        let delay = self.rng.log_micros(500, max_micros.max(1_000));
         let Some(process) = &mut self.machine_mut(machine).process else {
             return;
         };
-        let (is_stopping, final_state) = process.host.stop(&name, epoch);
-        if let Some(state) = final_state.filter(|_| !self.has_data(machine, &name, epoch)) {
-            let input = Input::AgentSnapshot { name: name.clone(), epoch, state };
-            self.after(delay / 2, SimEvent::Deliver { machine, boot_count, input });
-        }
-        if is_stopping {
+        if process.host.stop(&name, epoch) {
             let reason = ExitReason::Stopped;
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
         }
     }
 
     /// Calls an agent from a machine, along the route of its node. Returns the agent's count if the
-    /// agent handled the call. The call takes no simulated time.
+    /// agent handled the call. That takes no simulated time, but the answer of an agent with
+    /// synchronous data follows later, in [`Self::answered_writes`].
     pub fn call(&mut self, index: usize, name: &Name) -> Option<u64> {
+        let (host, epoch) = self.callee(index, name)?;
+        let count = self.machine_mut(host).process.as_mut()?.host.call(name, epoch)?;
+        self.write_data(host, name, epoch);
+        Some(count)
+    }
+
+    /// Returns the machine and the epoch of the instance that handles a call from a machine.
+    pub(super) fn callee(&self, index: usize, name: &Name) -> Option<(usize, Epoch)> {
         let route = self.route(index, name)?;
         let host = self.index(route.node)?;
         let is_reachable = host == index || (self.passes(index, host) && self.passes(host, index));
-        let process = self
-            .machine_mut(host)
-            .process
-            .as_mut()
-            .filter(|process| is_reachable && !process.frozen())?;
-        let count = process.host.call(name, route.epoch)?;
-        self.write_data(host, name, route.epoch);
-        Some(count)
+        let process = self.machine(host).process.as_ref()?;
+
+        (is_reachable && !process.frozen() && process.host.is_running(name, route.epoch))
+            .then_some((host, route.epoch))
     }
 
     /// Returns the number of messages that an agent has handled; `None` unless it has exactly one

@@ -1,4 +1,4 @@
-//! Data folders of the simulated hosts, with the real catalogs.
+//! Data folders and states on the simulated hosts, with the real catalogs.
 //!
 //! A program only appends, so the last write of a folder identifies all of its content.
 
@@ -6,6 +6,7 @@ mod commits;
 mod failures;
 mod originals;
 mod replacement;
+mod state;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -25,7 +26,6 @@ use self::{
     originals::{MISSING_DISK_ERROR, OriginalFolder},
 };
 use crate::{
-    host::state_of,
     rng::micros,
     world::{World, shell::SimEvent},
 };
@@ -41,6 +41,8 @@ pub struct Write {
     pub at: Duration,
     /// `false` for a write that a program makes at its start.
     pub is_acknowledged: bool,
+    /// Idempotency key of the call that made the write.
+    key: Option<u64>,
     /// Index of the write before it in the folder.
     previous: Option<usize>,
     /// Number of acknowledged writes up to this one.
@@ -79,6 +81,7 @@ struct DataInstance {
     stage: Stage,
     has_served: bool,
     is_synchronous: bool,
+    holds_state: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +143,7 @@ impl World {
         for ((_, name), data) in self.data.agents.iter_mut().filter(|(key, _)| key.0 == machine) {
             Arc::make_mut(&mut data.catalog).after_restart();
             data.commits = CommitLoop::default();
+            data.drop_uncommitted_state();
             catalogs.push((name.clone(), Arc::clone(&data.catalog)));
         }
         catalogs
@@ -154,11 +158,12 @@ impl World {
             stage: Stage::Waiting,
             has_served: false,
             is_synchronous,
+            holds_state: spec.handoff.state,
         };
         self.stored_agent_mut(machine, name).instance = Some(instance);
     }
 
-    /// Returns `true` if an instance has a data folder.
+    /// Returns `true` if an instance has a data folder or a state.
     pub(super) fn has_data(&self, machine: usize, name: &Name, epoch: Epoch) -> bool {
         self.instance(machine, name)
             .is_some_and(|instance| instance.epoch == epoch)
@@ -170,7 +175,13 @@ impl World {
         }
 
         let boot_count = self.machine(machine).boot_count;
-        let default_delay = self.rng.log_micros(1_000, 300_000);
+        // A state is small, so a step takes little more than a write to the disk.
+        let default_delay = if self.holds_state(machine, &name) {
+            self.rng
+                .log_micros(500, self.machine(machine).disk.sync_micros.max(20_000))
+        } else {
+            self.rng.log_micros(1_000, 300_000)
+        };
         let is_fetch = if let DataStep::Open(_, start) = &step {
             let catalog = self.catalog(machine, &name);
             start
@@ -259,7 +270,11 @@ impl World {
                 start.snapshot.as_ref().and_then(last_write);
         }
         let own_id = self.id(machine);
-        self.update_catalog(machine, &name, |catalog| catalog.open(own_id, start));
+        let holds_state = self.instance(machine, &name).is_some_and(|it| it.holds_state);
+        self.update_catalog(machine, &name, |catalog| {
+            catalog.open(own_id, start);
+            catalog.holds_state = holds_state;
+        });
         self.stored_agent_mut(machine, &name)
             .instance
             .iter_mut()
@@ -270,14 +285,16 @@ impl World {
         }
         let was_open = old_catalog.has_folder_for(start)
             && old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
-        let outcome = if was_open {
+        let outcome = if holds_state {
+            self.snapshot(machine, &name, SnapshotCause::Running)
+        } else if was_open {
             DataOutcome::Done
         } else {
             DataOutcome::Verified
         };
         self.report(machine, name.clone(), outcome);
         let count = self.files(machine, &name).size;
-        self.pass_state_to_host(machine, name, epoch, Some(state_of(count)));
+        self.restore_count(machine, name, epoch, count);
     }
 
     /// Returns the start from the files before a failed trial, if `start` asks for that.
@@ -358,6 +375,9 @@ impl World {
             DataOperation::EndTrial(update) => {
                 self.update_catalog(machine, name, |catalog| catalog.end_trial(update));
             }
+            DataOperation::ImportState { set, state } => {
+                return self.import_state(machine, name, set, &state);
+            }
             DataOperation::Close(_)
             | DataOperation::EndStandby
             | DataOperation::SetCommitPolicy(_) => {}
@@ -411,7 +431,7 @@ impl World {
                 .iter_mut()
                 .for_each(|instance| instance.has_served = true);
             self.append_write(machine, name, true);
-            self.respond(machine, name);
+            self.respond(machine, name, self.data.writes.len() - 1);
         }
     }
 
@@ -441,9 +461,15 @@ impl World {
         let count = self.files(machine, name).size + u64::from(is_acknowledged);
         let previous = self.stored_agent_mut(machine, name).last.replace(index);
         let name = name.clone();
-        self.data
-            .writes
-            .push(Write { name, machine, at, is_acknowledged, previous, count });
+        self.data.writes.push(Write {
+            name,
+            machine,
+            at,
+            is_acknowledged,
+            key: None,
+            previous,
+            count,
+        });
     }
 
     /// Snapshots the folder of a running program.
@@ -478,7 +504,13 @@ impl World {
     }
 
     /// Takes the last snapshot of an instance that has ended.
-    pub(super) fn end_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
+    pub(super) fn end_data_instance(
+        &mut self,
+        machine: usize,
+        name: &Name,
+        epoch: Epoch,
+        reason: &ExitReason,
+    ) {
         let Some(instance) = self
             .instance(machine, name)
             .filter(|instance| instance.epoch == epoch)
@@ -486,6 +518,9 @@ impl World {
             return;
         };
         if instance.stage != Stage::Waiting {
+            if *reason != ExitReason::Stopped {
+                self.stored_agent_mut(machine, name).drop_uncommitted_state();
+            }
             let outcome = self.snapshot(machine, name, SnapshotCause::Stopped);
             self.report(machine, name.clone(), outcome);
         }

@@ -15,7 +15,6 @@ use covey_types::{
 };
 
 use crate::{
-    host::count_of,
     network::{ConnectionId, Frame},
     planted::Planted,
     world::{Dial, World, data::DataStep, group::GroupStep, injection::Recovery},
@@ -34,21 +33,6 @@ pub struct Start {
     pub epoch: Epoch,
 }
 
-/// State of a losing instance that the winning instance received.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Merge {
-    /// World time.
-    pub at: Duration,
-    /// Machine.
-    pub machine: usize,
-    /// Agent.
-    pub name: Name,
-    /// Epoch of the winning instance.
-    pub epoch: Epoch,
-    /// Count in the state of the losing instance.
-    pub count: u64,
-}
-
 /// Scheduled event. An event for a process carries its `boot_count`, so that a later process of the
 /// machine does not receive it.
 #[derive(Debug)]
@@ -57,8 +41,7 @@ pub(crate) enum SimEvent {
     Wake { machine: usize, boot_count: u64 },
     Synced { machine: usize, boot_count: u64 },
     Started { machine: usize, boot_count: u64, name: Name, epoch: Epoch },
-    Suspended { machine: usize, boot_count: u64, name: Name, epoch: Epoch, nth: u64 },
-    Checkpoint { machine: usize, boot_count: u64, name: Name, epoch: Epoch },
+    Snapshot { machine: usize, boot_count: u64, name: Name, epoch: Epoch },
     Ended { machine: usize, boot_count: u64, name: Name, epoch: Epoch, reason: ExitReason },
     Data { machine: usize, boot_count: u64, name: Name, step: DataStep },
     Arrive { connection: ConnectionId, side: usize, frame: Frame },
@@ -98,16 +81,13 @@ impl World {
             SimEvent::Started { machine, boot_count, name, epoch } => {
                 self.complete_start(machine, boot_count, name, epoch);
             }
-            SimEvent::Suspended { machine, boot_count, name, epoch, nth } => {
-                self.complete_suspension(machine, boot_count, name, epoch, nth);
-            }
-            SimEvent::Checkpoint { machine, boot_count, name, epoch } => {
-                self.checkpoint(machine, boot_count, name, epoch);
+            SimEvent::Snapshot { machine, boot_count, name, epoch } => {
+                self.snapshot_agent(machine, boot_count, name, epoch);
             }
             SimEvent::Ended { machine, boot_count, name, epoch, reason } => {
                 let host = self.process_mut(machine, boot_count).map(|process| &mut process.host);
                 if host.is_some_and(|host| host.remove(&name, epoch)) {
-                    self.end_data_instance(machine, &name, epoch);
+                    self.end_data_instance(machine, &name, epoch, &reason);
                     let exit = AgentExit { reason, tail: Vec::new(), handling: false };
                     self.deliver(machine, boot_count, Input::AgentExited { name, epoch, exit });
                 }
@@ -340,19 +320,11 @@ impl World {
             Effect::Release { claim, .. } => self.release_claim((machine, boot_count, claim)),
             Effect::StartAgent { spec, epoch, .. } => self.start_agent(machine, &spec, epoch),
             Effect::RestoreAgent { name, epoch, state } => {
-                self.restore_agent(machine, name, epoch, state);
+                self.restore_agent(machine, name, epoch, state.as_ref());
             }
             Effect::SuspendAgent { name, epoch } => self.suspend_agent(machine, name, epoch),
-            Effect::ResumeAgent { name, epoch } => {
-                if let Some(process) = &mut self.machine_mut(machine).process {
-                    process.host.resume(&name, epoch);
-                }
-            }
-            Effect::MergeAgent { name, epoch, state } => {
-                let at = self.now();
-                let count = count_of(&state);
-                self.merges.push(Merge { at, machine, name, epoch, count });
-            }
+            // A suspension ends the instance, which its node then starts again.
+            Effect::ResumeAgent { .. } => {}
             Effect::Data { name, operation } => {
                 self.schedule_data_step(machine, name, DataStep::Operate(operation));
             }

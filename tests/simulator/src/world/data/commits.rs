@@ -1,7 +1,8 @@
 //! Synchronous replication on the simulated hosts: held responses, and rounds of commits.
 //!
 //! A round has three steps, and any fault may fall between them: the primary takes the commit, the
-//! standby stores it, and the primary receives the acknowledgement.
+//! standby stores it, and the primary receives the acknowledgement. A state needs the first step
+//! under every policy, because only its commits are on the disk.
 
 use covey_types::{
     Name, Wall,
@@ -9,7 +10,10 @@ use covey_types::{
 };
 
 use super::{DataStep, Stage};
-use crate::world::{World, shell::SimEvent};
+use crate::{
+    planted::Planted,
+    world::{World, shell::SimEvent},
+};
 
 /// Commit loop of one agent, which ends with the process of its node.
 #[derive(Clone, Debug, Default)]
@@ -61,13 +65,10 @@ impl World {
         self.wake_commits(machine, name);
     }
 
-    /// Answers the client of the latest write, or holds the response.
-    pub(super) fn respond(&mut self, machine: usize, name: &Name) {
-        let write = self.data.writes.len() - 1;
-        if self
-            .instance(machine, name)
-            .is_some_and(|instance| instance.is_synchronous)
-        {
+    /// Answers the client of a write, or holds the response.
+    pub(super) fn respond(&mut self, machine: usize, name: &Name, write: usize) {
+        let is_synchronous = self.instance(machine, name).is_some_and(|it| it.is_synchronous);
+        if is_synchronous && self.setup.planted != Some(Planted::EarlyAnswer) {
             self.stored_agent_mut(machine, name).commits.held.push(write);
             self.wake_commits(machine, name);
         } else {
@@ -82,11 +83,12 @@ impl World {
     }
 
     fn wake_commits(&mut self, machine: usize, name: &Name) {
+        let holds_state = self.holds_state(machine, name);
         let commits = &mut self.stored_agent_mut(machine, name).commits;
         let Some(policy) = commits.policy else { return };
         let was_busy = std::mem::replace(&mut commits.is_busy, true);
 
-        if !matches!(policy, CommitPolicy::Replicate { .. }) {
+        if !holds_state && !matches!(policy, CommitPolicy::Replicate { .. }) {
             let released = std::mem::take(&mut commits.held);
             self.data.answered.extend(released);
         }
@@ -122,18 +124,20 @@ impl World {
         self.schedule_data_step(machine, name, DataStep::Commit(next));
     }
 
-    /// Takes a commit; returns `None` if none is due.
+    /// Takes a commit if one is due; returns `None` unless it has to go to the standby.
     fn begin_round(&mut self, machine: usize, name: &Name) -> Option<Round> {
-        self.instance(machine, name)
-            .filter(|instance| instance.stage != Stage::Waiting)?;
+        let instance = self.instance(machine, name).filter(|it| it.stage != Stage::Waiting)?;
         let commits = self.stored_agent_mut(machine, name).commits.clone();
         let policy = commits.policy?;
-        let (CommitPolicy::CatchUp { standby, .. } | CommitPolicy::Replicate { standby, .. }) =
-            policy
-        else {
-            return None;
+        let standby = match policy {
+            CommitPolicy::Alone => None,
+            CommitPolicy::CatchUp { standby, .. } | CommitPolicy::Replicate { standby, .. } => {
+                Some(standby)
+            }
         };
-        if self.has_dead_disk(machine) || (commits.has_reported && commits.held.is_empty()) {
+        let is_due = !commits.held.is_empty() || (standby.is_some() && !commits.has_reported);
+        let lacks_room = instance.holds_state && self.full_disks.contains(&machine);
+        if !is_due || lacks_room || self.has_dead_disk(machine) {
             return None;
         }
 
@@ -152,9 +156,13 @@ impl World {
         let catalog = self.catalog(machine, name);
         self.report(machine, name.clone(), DataOutcome::Committed);
 
+        if !matches!(policy, CommitPolicy::Replicate { .. }) {
+            let released = std::mem::take(&mut self.stored_agent_mut(machine, name).commits.held);
+            self.data.answered.extend(released);
+        }
         Some(Round {
             policy,
-            standby: self.index(standby)?,
+            standby: self.index(standby?)?,
             primary: catalog.folder.as_ref()?.primary.clone(),
             snapshot: catalog.folder_snapshot()?.clone(),
             writes: commits.held,
