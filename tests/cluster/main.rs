@@ -172,6 +172,8 @@ mod rolling;
 #[cfg(test)]
 mod router;
 #[cfg(test)]
+mod saved_state;
+#[cfg(test)]
 mod scheduled_runs;
 #[cfg(test)]
 mod seats;
@@ -205,6 +207,8 @@ mod tasks;
 mod threat_model;
 #[cfg(test)]
 mod tls;
+#[cfg(test)]
+mod topics;
 #[cfg(test)]
 mod traces;
 #[cfg(test)]
