@@ -16,6 +16,7 @@ mod log;
 pub(super) mod message;
 mod networks;
 mod open;
+mod removal;
 mod rollback;
 mod services;
 mod show;
@@ -32,8 +33,8 @@ use std::{
 };
 
 use covey_node::control::{
-    ExplainAgent, GetAgentSpec, GetStatus, ListAgents, PreviewAgent, RemoveAgent, ResumeAgent,
-    Sources, StartAgent, Topic,
+    ExplainAgent, GetAgentSpec, GetStatus, ListAgents, PreviewAgent, ResumeAgent, Sources,
+    StartAgent, Topic,
 };
 use covey_node_logic::{
     node::{AgentHealth, AgentView, CandidateView, PlacementView},
@@ -75,6 +76,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
         AgentVerb::Calls { name } => calls::run(client, out, name).await,
+        AgentVerb::State { name, snapshot } => data::state(client, out, name, snapshot).await,
         AgentVerb::Why { name } => explain(client, out, &name).await,
         AgentVerb::Decide(args) => update::decide(client, out, args.name, args.decision).await,
         AgentVerb::Tools { name, search } => mcp::tools(client, out, name, search).await,
@@ -111,7 +113,10 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
         EverydayVerb::Restart { names, service: None, wait } => {
             lifecycle::change(client, out, &names, Change::Restart, wait).await
         }
-        EverydayVerb::Rm { names, force } => remove(client, out, names, force).await,
+        EverydayVerb::Rm { names, undo: true, .. } => removal::undo(client, out, names).await,
+        EverydayVerb::Rm { names, force, undo: false } => {
+            removal::remove(client, out, names, force).await
+        }
         EverydayVerb::Ls { quiet } | EverydayVerb::Ps { all: true, quiet } => {
             list(client, out, ListScope::All, quiet).await
         }
@@ -124,23 +129,6 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
         EverydayVerb::Uptime { name, since } => uptime::run(client, out, name, since).await,
         EverydayVerb::Url { name } => url(client, out, &name).await,
     }
-}
-
-/// Removes agents. Stops at the first failure.
-async fn remove(client: &Client, out: &Out, names: Vec<Name>, force: bool) -> CliResult<()> {
-    check_names(client, &names).await?;
-
-    for name in names {
-        client.request(&RemoveAgent { name: name.clone(), force }).await?;
-        if !out.json {
-            out.line(&format!("removed {name}"));
-        }
-    }
-
-    if out.json {
-        out.done("removed");
-    }
-    Ok(())
 }
 
 /// Fails if one of the names is unknown, so that a typo does not leave a command half done.

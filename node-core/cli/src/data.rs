@@ -9,6 +9,7 @@ pub(crate) mod edits;
 pub(crate) mod leftovers;
 pub(crate) mod mounts;
 pub(crate) mod tables;
+mod unattended;
 
 use std::{
     io::{self, IsTerminal as _},
@@ -18,9 +19,10 @@ use std::{
 use covey_backup::GetBackup;
 use covey_node::control::{
     AcceptDataLoss, CommandRequest, DataHistory, DiffData, DiscardData, DownloadData, EventQuery,
-    GetDataHistory, ListAgents, ListData, ListDataFiles, ListLeftovers, MAX_LISTED_FILES, PutData,
-    RestoreData, SnapshotStanding, SnapshotView, StartWithData,
+    GetAgentState, GetDataHistory, ListAgents, ListData, ListDataFiles, ListLeftovers,
+    MAX_LISTED_FILES, PutData, RestoreData, SnapshotStanding, SnapshotView, StartWithData,
 };
+use covey_node::operations::data::state::text::indent;
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,
@@ -64,12 +66,40 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
         DataVerb::Mounts { name, choice } => mounts::run(client, out, name, choice).await,
         DataVerb::Disk(options) => disk::run(client, out, options).await,
         DataVerb::Leftovers { verb } => leftovers::run(client, out, verb).await,
-        DataVerb::AcceptLoss { name } => accept_loss(client, out, name).await,
+        DataVerb::AcceptLoss { names } => accept_losses(client, out, names).await,
+        DataVerb::Unattended(options) => unattended::run(client, out, options).await,
     }
 }
 
 /// Reassurance that `put` and `restore` print after they have replaced an agent's files.
 pub(crate) const HISTORY_NOTE: &str = "the former files stay in the history";
+/// Counterpart of [`HISTORY_NOTE`] for a state.
+pub(crate) const STATE_HISTORY_NOTE: &str = "the former state stays in the history";
+
+/// Prints a state as JSON: indented, or with `--json` as it was saved.
+pub(super) async fn state(
+    client: &Client,
+    out: &Out,
+    name: Name,
+    snapshot: Option<String>,
+) -> CliResult<()> {
+    let request = GetAgentState { name, snapshot, whole: Some(true) };
+    let state = client.request_within(&request, MAX_TIMEOUT).await?;
+
+    out.text(&if out.json { state.text } else { indent(&state.text) });
+    if let Some(warning) = &state.warning {
+        out.note(warning);
+    }
+    Ok(())
+}
+
+/// Returns `true` if the data of an agent is a state, and not a folder.
+pub(crate) async fn holds_state(client: &Client, name: &Name) -> CliResult<bool> {
+    Ok(client
+        .request(&GetDataHistory { name: name.clone() })
+        .await?
+        .holds_state)
+}
 
 /// Deletes data that no agent uses, such as the other side of a conflict. In a terminal, it asks
 /// first.
@@ -86,8 +116,12 @@ async fn discard(client: &Client, out: &Out, name: Name, id: String) -> CliResul
 /// Replaces the files of an agent by a copy of `folder`.
 async fn put(client: &Client, out: &Out, name: &Name, folder: &Path) -> CliResult<()> {
     let request = PutData { name: name.clone(), folder: absolute_path(folder)? };
+    let is_state = holds_state(client, name).await?;
     let snapshot = client.request_within(&request, MAX_TIMEOUT).await?;
     out.result(&snapshot, || {
+        if is_state {
+            return format!("{name} has that state now; {STATE_HISTORY_NOTE}");
+        }
         format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(&snapshot))
     });
 
@@ -101,6 +135,7 @@ async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult
     let name = &request.name;
     unprotected::print(client, out, Some(name)).await?;
 
+    let is_state = holds_state(client, name).await?;
     let source = client.request_within(request, MAX_TIMEOUT).await?;
     let subject = match &request.path {
         Some(path) => format!("{path} of {name}"),
@@ -109,6 +144,7 @@ async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult
     out.result(&source, || {
         let note = match request.discard_unsaved {
             Some(true) => "any changes that were in no snapshot are discarded",
+            _ if is_state => STATE_HISTORY_NOTE,
             _ => HISTORY_NOTE,
         };
         format!("restored {subject} from {}; {note}", snapshot_label(&source))
@@ -121,7 +157,7 @@ async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult
 async fn note_stopped_agent(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     if !out.json && agents.iter().any(|agent| agent.id == *name && !agent.should_run) {
-        out.line(&format!("{name} is stopped, and uses the files from its next start on"));
+        out.line(&format!("{name} is stopped, and uses this data from its next start on"));
     }
     Ok(())
 }
@@ -169,8 +205,9 @@ pub(super) async fn start(
     pin: Option<NodeId>,
     folder: &Path,
 ) -> CliResult<()> {
-    if spec.data.is_none() {
-        return Err(CliError::Usage("`--data-from` needs `--keep-data`".to_owned()));
+    if !spec.keeps_state() {
+        let text = "`--data-from` needs `--keep-data` or `--keep-state`";
+        return Err(CliError::Usage(text.to_owned()));
     }
 
     let request = StartWithData { spec, pin, folder: absolute_path(folder)? };
@@ -244,12 +281,14 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 
 /// Writes the files of a snapshot to a folder, and fails if any had to be left out.
 async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResult<()> {
+    let is_state = holds_state(client, &request.name).await?;
     let result = client.request_within(request, MAX_TIMEOUT).await?;
     out.result(&result, || {
-        let subject = request
-            .path
-            .clone()
-            .unwrap_or_else(|| files_and_size(&result.snapshot));
+        let subject = match &request.path {
+            Some(path) => path.clone(),
+            None if is_state && result.snapshot.files > 0 => "the state".to_owned(),
+            None => files_and_size(&result.snapshot),
+        };
         let intact = if result.left_out.total == 0 {
             ""
         } else {
@@ -276,6 +315,16 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
         "{} left out: damaged, or on no reachable computer; another snapshot may have them",
         tables::count_with_noun(result.left_out.total, "path")
     )))
+}
+
+/// Ends the wait of several agents. One that fails does not keep the others waiting.
+async fn accept_losses(client: &Client, out: &Out, names: Vec<Name>) -> CliResult<()> {
+    let mut result = Ok(());
+    for name in names {
+        let accepted = accept_loss(client, out, name).await;
+        result = result.and(accepted);
+    }
+    result
 }
 
 /// Lets an agent start without waiting for the unreachable computer that has its newest data.

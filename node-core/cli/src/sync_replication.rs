@@ -1,6 +1,8 @@
 //! Prints the state of synchronous replication, and the writes that it does not cover.
 
-use covey_node::control::ListAgents;
+use std::collections::BTreeSet;
+
+use covey_node::control::{ListAgents, ListData};
 use covey_node_logic::node::{AgentView, SyncReplicationView};
 use covey_types::{Name, agent::AgentSpec};
 
@@ -31,13 +33,27 @@ pub(crate) fn confirm_switch(
 }
 
 /// Prints the replication of the agent `name` and its replicas. Without a name, prints only the
-/// state, for all agents that have the option.
+/// status, for all agents that have the option.
 pub(crate) async fn print(client: &Client, out: &Out, name: Option<&Name>) -> CliResult<()> {
     if out.json {
         return Ok(());
     }
 
-    for AgentView { id, replica_of, replication, .. } in client.request(&ListAgents {}).await? {
+    let mut agents = client.request(&ListAgents {}).await?;
+    agents.retain(|agent| agent.replication.is_some());
+
+    // Every state is replicated, so a line for each would bury the rest. A program's token may not
+    // list the data, and then gets those lines.
+    if name.is_none()
+        && !agents.is_empty()
+        && let Ok(histories) = client.request(&ListData {}).await
+    {
+        let states = histories.into_iter().filter(|data| data.holds_state);
+        let states: BTreeSet<Name> = states.map(|data| data.name).collect();
+        agents.retain(|agent| !states.contains(&agent.id));
+    }
+
+    for AgentView { id, replica_of, replication, .. } in agents {
         let Some(SyncReplicationView { text, uncovered, .. }) = replication else {
             continue;
         };
@@ -46,7 +62,7 @@ pub(crate) async fn print(client: &Client, out: &Out, name: Option<&Name>) -> Cl
         if is_named || name.is_none() {
             out.line(&format!("Synchronous replication of {id}: {text}"));
         }
-        if is_named {
+        if is_named && !uncovered.is_empty() {
             out.line(&format!("Not covered: {}.", uncovered.join("; ")));
         }
     }

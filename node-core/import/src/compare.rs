@@ -78,7 +78,7 @@ pub struct ImportStep {
     pub action: ImportAction,
     /// Fields that differ, except those that `diffs` explains. A secret appears without its values.
     pub changes: Vec<FieldChange>,
-    /// `true` if the existing agent has a data folder.
+    /// `true` if the existing agent has a data folder or a state.
     pub has_data: bool,
     /// Line-by-line changes to a stack's compose and environment files.
     pub diffs: Vec<FileDiff>,
@@ -232,7 +232,7 @@ impl ClusterContents {
 
         let mut step = ImportStep {
             changes,
-            has_data: old.spec.data.is_some(),
+            has_data: old.spec.keeps_state(),
             ..ImportStep::new(name, ImportSubject::Agent, action)
         };
         self.compare_text(agent, &mut step);
@@ -309,7 +309,7 @@ impl ClusterContents {
                 && plan.agents.iter().all(|new| new.spec.name != spec.name)
             {
                 let step = ImportStep::new(&spec.name, ImportSubject::Agent, ImportAction::Remove);
-                steps.push(ImportStep { has_data: spec.data.is_some(), ..step });
+                steps.push(ImportStep { has_data: spec.keeps_state(), ..step });
             }
         }
 

@@ -27,10 +27,7 @@ use crate::{
     observe::{
         autostart::AutostartQuery,
         calls::CallsQuery,
-        inspect::{
-            IconQuery, LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery,
-            StateQuery,
-        },
+        inspect::{IconQuery, LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery},
         metrics::{MetricQuery, MirrorQuery},
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
@@ -75,7 +72,6 @@ pub const PARSERS: &[Parser] = &[
     query::<ScrapeQuery>(),
     query::<ServicesQuery>(),
     query::<SpansQuery>(),
-    query::<StateQuery>(),
     query::<TracesQuery>(),
     query::<TrafficReport>(),
     Parser::new("invite", text_round_trip::<InviteLink>, || {

@@ -48,8 +48,8 @@ pub enum SnapshotError {
         /// Folder of the database; empty for the data folder itself.
         folder: String,
     },
-    /// No agent of this name has a data folder.
-    #[error("there is no agent {name} with a data folder")]
+    /// No agent of this name has a data folder or a state.
+    #[error("there is no agent {name} with a data folder or a state")]
     NoDataFolder { name: Name },
     /// Only a conflict, or the last snapshot of a removed agent, can be discarded by hand.
     #[error("the snapshot {id} is neither a conflict nor the last of a removed agent")]
@@ -75,6 +75,18 @@ pub enum SnapshotError {
     /// The folder of this computer is not suitable.
     #[error("the folder {folder} cannot be used: {reason}")]
     Folder { folder: String, reason: String },
+    /// The agent has saved no state, or the snapshot has the files of a data folder.
+    #[error("no saved state of {name} was found")]
+    NoState { name: Name },
+    /// The files of a state are valid only together.
+    #[error("the state of {name} can only be restored as a whole")]
+    PartOfState { name: Name },
+    /// The file or folder of this computer has no state that an agent could start from.
+    #[error("{path} is not a valid state: {reason}")]
+    InvalidState { path: String, reason: String },
+    /// This node cannot bring back the removed agent with its data.
+    #[error("the removal of {name} can't be undone: {reason}")]
+    NoUndo { name: Name, reason: String },
 }
 
 impl SnapshotError {
@@ -127,6 +139,19 @@ impl SnapshotError {
                 "Check the status and the snapshots of the agent before you try again."
             }
             Self::Folder { .. } => "Check the folder, or choose another.",
+            Self::NoState { .. } => {
+                "Only an agent with `--keep-state` has a state. `covey data ls NAME` lists its \
+                 snapshots."
+            }
+            Self::PartOfState { .. } => "Restore the snapshot without a path.",
+            Self::InvalidState { .. } => {
+                "Use a JSON file such as `covey agent state NAME` prints, or a folder with such a \
+                 file named state.json."
+            }
+            Self::NoUndo { .. } => {
+                "Start the agent again, or apply its compose file. `covey data ls NAME` lists the \
+                 snapshots that you can then restore."
+            }
         }
     }
 }

@@ -20,6 +20,7 @@ use crate::{
     CliError, CliResult,
     args::RollbackArgs,
     client::{Client, MAX_TIMEOUT},
+    data,
     out::Out,
     text, unprotected,
 };
@@ -40,9 +41,14 @@ pub(super) async fn run(client: &Client, out: &Out, args: &RollbackArgs) -> CliR
         RollBackAgent { name: name.clone(), version: args.number, with_data: Some(with_data) };
     let changes = client.request_within(&request, MAX_TIMEOUT).await?;
     if with_data {
+        let data = if data::holds_state(client, name).await? {
+            "state"
+        } else {
+            "protected folders"
+        };
         out.note(&format!(
-            "restored the protected folders of {name} from before the update; any later changes are \
-             kept as a conflict: see `covey data ls`"
+            "restored the {data} of {name} from before the update; any later changes are kept as a \
+             conflict: see `covey data ls`"
         ));
     }
 

@@ -13,7 +13,7 @@ use covey_node_logic::node::{AgentView, SpecVersionState, SpecVersionView};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,
-    agent::{AgentPhase, difference::FieldChange, wait::UpdateDecision},
+    agent::{AgentPhase, AgentSpec, difference::FieldChange, wait::UpdateDecision},
 };
 
 use super::{fields, images, instances, is_running, rollback};
@@ -56,9 +56,11 @@ pub(super) async fn set(client: &Client, out: &Out, args: &SetAgentArgs) -> CliR
     away::confirm(client, out, &name).await?;
 
     let spec = client.request(&GetAgentSpec { name }).await?;
-    let was_synchronous = spec.is_synchronous();
+    // A state is always replicated synchronously, so only a data folder has this switch.
+    let switch = |spec: &AgentSpec| spec.data.as_ref().is_some_and(|data| data.synchronous);
+    let was_synchronous = switch(&spec);
     let spec = fields::apply_changes(spec, args).map_err(CliError::Failed)?;
-    if spec.is_synchronous() != was_synchronous {
+    if switch(&spec) != was_synchronous {
         let agents = instances(client, &spec.name).await?;
         sync_replication::confirm_switch(out, &spec, &agents)?;
     }

@@ -71,6 +71,8 @@ pub(crate) enum EverydayVerb {
         wait: Option<Duration>,
     },
     /// Stop agents, and remove them from the cluster
+    ///
+    /// Their state and their snapshots are kept until you discard them with `covey data discard`.
     #[command(aliases = ["remove", "delete"])]
     Rm {
         /// Names of the agents
@@ -79,6 +81,9 @@ pub(crate) enum EverydayVerb {
         /// Continue even if data would be lost or become unreachable
         #[arg(long)]
         force: bool,
+        /// Bring back agents that you removed on this computer, with their state or files
+        #[arg(long, conflicts_with = "force")]
+        undo: bool,
     },
     /// List all agents, and the computers that run them
     #[command(alias = "list")]
@@ -160,6 +165,16 @@ pub(crate) enum AgentVerb {
         /// How long to wait for the response, up to ten minutes
         #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = parse_span)]
         wait: Duration,
+    },
+    /// Print the state of an agent with `--keep-state` as JSON, also after you removed the agent
+    State {
+        /// Name of the agent
+        #[arg(value_name = "AGENT")]
+        name: Name,
+        /// Print an earlier state, or the other side of a conflict: an id from `covey data ls`, or
+        /// a time such as `yesterday` or `2h`
+        #[arg(long)]
+        snapshot: Option<String>,
     },
     /// Explain why an agent runs where it does, or why it is waiting
     Why {
@@ -273,8 +288,11 @@ pub(crate) struct StartArgs {
     /// Let the program receive calls, as JSON-RPC 2.0 lines on its standard input and output
     #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) messages: bool,
-    /// Keep what the agent holds in memory through restarts, updates, moves and failovers. A
-    /// program needs `--messages` for this
+    /// Save what the agent holds in memory before it answers
+    ///
+    /// The state survives restarts, updates, moves and failovers, and is in the backup. Print it
+    /// with `covey agent state`, and restore an earlier one with `covey data`. A program needs
+    /// `--messages` for this.
     #[arg(long, conflicts_with_all = ["image", "url", "keep_data"])]
     pub(crate) keep_state: bool,
     /// Memory limit in MiB. Default: 512 with `--messages`, otherwise unlimited

@@ -14,6 +14,8 @@ Examples:
   covey data ls notes
   covey data restore notes yesterday --path todo.txt
 
+These commands also work for the state of an agent with `--keep-state`. To print a state, use \
+`covey agent state`.
 For a copy outside your computers, see `covey backup --help`.";
 
 #[derive(Debug, Subcommand)]
@@ -58,7 +60,7 @@ pub(crate) enum DataVerb {
         /// Name of the agent. It is stopped while its files are replaced
         #[arg(value_name = "AGENT")]
         name: Name,
-        /// Folder to copy from
+        /// Folder to copy from. For an agent with `--keep-state`: a JSON file
         folder: PathBuf,
     },
     /// Restore files from a snapshot. The current files stay in a snapshot too
@@ -110,10 +112,28 @@ pub(crate) enum DataVerb {
     /// Continue on another computer, from the best snapshot, when an agent's computer is lost or its
     /// disk fails. Later changes, if any, will be missing
     AcceptLoss {
-        /// Name of the agent
-        #[arg(value_name = "AGENT")]
-        name: Name,
+        /// Names of the agents
+        #[arg(value_name = "AGENT", required = true)]
+        names: Vec<Name>,
     },
+    /// Continue without asking, even if the last changes may be missing
+    ///
+    /// An agent normally waits for an offline computer that may have its newest data. With this on,
+    /// it waits for one minute, and then continues from the best copy within reach.
+    Unattended(UnattendedOptions),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct UnattendedOptions {
+    /// Leave it out to see where it is on
+    #[arg(value_parser = ["on", "off"], requires = "target")]
+    pub(crate) choice: Option<String>,
+    /// Name of the agent
+    #[arg(value_name = "AGENT", group = "target")]
+    pub(crate) name: Option<Name>,
+    /// Choose for all agents of this computer instead
+    #[arg(long, value_name = "COMPUTER", group = "target", requires = "choice")]
+    pub(crate) computer: Option<String>,
 }
 
 #[derive(Debug, Args)]

@@ -45,7 +45,11 @@ async fn replace_files(
 ) -> CliResult<()> {
     let run = SelectedRun::open(client, out, &args.source).await?;
     let (agent, snapshot) = run.agent(name)?;
-    let subject = browse::files_label(agent, args.path.as_deref());
+    let (subject, note) = if data::holds_state(client, name).await? {
+        (browse::files_label(agent, Some("the state")), data::STATE_HISTORY_NOTE)
+    } else {
+        (browse::files_label(agent, args.path.as_deref()), data::HISTORY_NOTE)
+    };
     if let Some(warning) = &agent.warning {
         out.note(warning);
     }
@@ -61,7 +65,7 @@ async fn replace_files(
     let transfer = client.request_within(&request, MAX_TIMEOUT).await?;
     progress::await_transfer(client, out, transfer).await?;
 
-    out.result(agent, || format!("restored {subject}; {}", data::HISTORY_NOTE));
+    out.result(agent, || format!("restored {subject}; {note}"));
     browse::require_no_warning([agent])
 }
 

@@ -24,8 +24,8 @@ pub(super) fn agents(
     now: Wall,
 ) -> String {
     if histories.is_empty() {
-        return "No agent has snapshots. To get them, start an agent with `--keep-data` or a named \
-             volume."
+        return "No agent has snapshots. To get them, start an agent with `--keep-data`, \
+             `--keep-state` or a named volume."
             .to_owned();
     }
 
@@ -48,6 +48,9 @@ pub(super) fn agents(
 /// Lists in a few words what needs attention about the data of an agent.
 fn agent_notes(data: &DataHistory) -> String {
     let mut notes = Vec::new();
+    if data.holds_state {
+        notes.push("state");
+    }
     if data.wait.is_some() {
         notes.push("waits");
     }
@@ -96,20 +99,21 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
         rows.push(vec![
             snapshot.short_id().to_owned(),
             text::format_time(snapshot.taken),
-            snapshot.files.to_string(),
+            text::or_dash((!history.holds_state).then_some(snapshot.files)),
             size(snapshot.size),
             join_node_names(&snapshot.nodes, names, ", "),
             notes.join(", "),
         ]);
     }
 
-    table(&["ID", "TIME", ">FILES", ">SIZE", "COMPUTERS", "NOTE"], &rows)
+    table(&["ID", "TIME", ">FILES?", ">SIZE", "COMPUTERS", "NOTE"], &rows)
 }
 
 /// Describes the newest snapshot, followed by the `remarks` on the data.
 pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> String {
     let headline = match newest(data) {
         Some(snapshot) => newest_snapshot_text(data, snapshot, names, now),
+        None if data.holds_state => "State: none saved yet.".to_owned(),
         None => "Data: no snapshot yet.".to_owned(),
     };
 
@@ -133,9 +137,13 @@ fn newest_snapshot_text(
         other_nodes => format!("copied to {}", join_node_names(other_nodes, names, " and ")),
     };
 
+    let subject = if data.holds_state {
+        format!("State: see `covey agent state {}`", data.name)
+    } else {
+        format!("Data: {}", files_and_size(snapshot))
+    };
     format!(
-        "Data: {}; the newest snapshot was taken {} ago on {}, and is {copies}.",
-        files_and_size(snapshot),
+        "{subject}; the newest snapshot was taken {} ago on {}, and is {copies}.",
         text::ago(now, snapshot.taken),
         names.of(snapshot.node),
     )
@@ -154,7 +162,7 @@ pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> 
 
     for snapshot in &data.snapshots {
         if snapshot.standing == SnapshotStanding::Conflict {
-            remarks.push(conflict_remark(&data.name, snapshot, names));
+            remarks.push(conflict_remark(data, snapshot, names));
         }
     }
 
@@ -176,13 +184,14 @@ fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> Strin
             text::format_time(offer.taken),
             offer.forecast
         ),
-        None => "without any files".to_owned(),
+        None => "without any data".to_owned(),
     };
     format!("{name} waits for {primary}. `covey data accept-loss {name}` starts it {loss}.")
 }
 
 /// Describes the changes that a conflict holds, and the commands that resolve it.
-fn conflict_remark(name: &Name, snapshot: &SnapshotView, names: &NodeNameTable) -> String {
+fn conflict_remark(data: &DataHistory, snapshot: &SnapshotView, names: &NodeNameTable) -> String {
+    let name = &data.name;
     let node = names.of(snapshot.node);
     let id = snapshot.short_id();
     let until = text::format_time(snapshot.taken);
@@ -190,6 +199,15 @@ fn conflict_remark(name: &Name, snapshot: &SnapshotView, names: &NodeNameTable) 
         Some(since) => format!("from {} until {until}", text::format_time(since)),
         None => format!("until {until}"),
     };
+
+    if data.holds_state {
+        return format!(
+            "{name} continues without its changes on {node} {period}. Two states can't be merged.\n\
+             `covey agent state {name}` prints the current one, and with `--snapshot {id}` the \
+             other.\n\
+             `covey data restore {name} {id}` continues with the other, and `discard` deletes it."
+        );
+    }
 
     format!(
         "{name} continues without its changes on {node} {period}: `covey data diff {name} {id}`.\n\
@@ -208,7 +226,7 @@ pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTa
             text::format_time(offer.taken),
             offer.forecast,
         ),
-        None => format!("starting {name} without any files"),
+        None => format!("starting {name} without any data"),
     };
 
     format!("{start}\nif {primary} returns with other data, that is kept as a conflict")
@@ -298,6 +316,7 @@ mod tests {
             let data = DataHistory {
                 name: Name::new("wiki").unwrap(),
                 has_agent: true,
+                holds_state: false,
                 snapshots: Vec::new(),
                 silent: Vec::new(),
                 wait: Some(DataWaitView { primary: NodeId([1; 32]), offer: None, needs_primary }),

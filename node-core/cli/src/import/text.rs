@@ -60,7 +60,7 @@ fn step_lines(step: &ImportStep, prune: bool) -> Vec<String> {
         ImportAction::Replace => "replaces an agent that is not of this file",
         ImportAction::Keep => "unchanged",
         ImportAction::Remove if !prune => "no longer in the file; `--prune` removes it",
-        ImportAction::Remove if step.has_data => "is removed, with its data folder",
+        ImportAction::Remove if step.has_data => "is removed, with its data",
         ImportAction::Remove => "is removed",
     };
 

@@ -51,7 +51,7 @@ fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
 
     let mut lines = vec![
         format!("secrets              {}", list(&held.secrets)),
-        format!("data folders         {}", copy_list(&held.data)),
+        format!("data and state       {}", copy_list(&held.data)),
         format!("logs                 {}", copy_list(&held.logs)),
         format!("plain variables of   {}", list(&held.variables)),
         format!("plain passwords in   {}", list(passwords)),

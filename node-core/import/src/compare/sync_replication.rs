@@ -13,7 +13,8 @@ impl ClusterContents {
     /// Returns `true` if `planned` lacks the synchronous replication of the existing agent.
     #[must_use]
     pub fn loses_sync_replication(&self, planned: &ImportedAgent) -> bool {
-        let old = self.agent(&planned.spec.name);
+        // For a state, this is no option that a file could keep or lose.
+        let old = self.agent(&planned.spec.name).filter(|old| !old.spec.handoff.state);
         old.is_some_and(|old| old.spec.is_synchronous()) && !planned.spec.is_synchronous()
     }
 

@@ -27,14 +27,12 @@ use super::{
     ApiError, ApiResult, Control, ErrorCode, agent_sources,
     dispatch::{up_to, wait_time},
     market::{check_unreserved, close_account},
+    removal,
     requests::requests_with,
     update::check_mounts,
 };
 use crate::{
-    observe::inspect::{
-        AgentStateText, IconQuery, MethodProfile, MethodsQuery, ServiceView, ServicesQuery,
-        StateQuery,
-    },
+    observe::inspect::{IconQuery, MethodProfile, MethodsQuery, ServiceView, ServicesQuery},
     operations::retire::precondition,
     preflight::PreflightQuery,
     rpc::{AgentCallError, MAX_LOG_LINES, PeerQuery},
@@ -98,8 +96,6 @@ requests_with! {
     GetAgentServices
     /// Reads the icon of an app as a `data:` URL of a PNG or ICO image; `null` if it has none.
     GetAgentIcon
-    /// Reads the exported state of an agent.
-    GetAgentState
 }
 
 /// Stops an agent and deletes its specification.
@@ -253,6 +249,7 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
     }
     control.execute(Command::RemoveAgent { name: name.clone() }).await?;
     agent_sources::forget(control, &name).await;
+    removal::forget(control, &name).await;
 
     // Each instance takes a final snapshot of its data as it stops. A removed agent is no longer
     // listed, so the user could not tell that it is still saving. We delay the reply instead.
@@ -389,16 +386,6 @@ pub(super) async fn icon(control: &Control, request: GetAgentIcon) -> ApiResult<
 
     // The agent's computer has checked the file, but that computer may lie.
     Ok(file.and_then(|file| Icon::parse(&file)).map(|icon| icon.data_url()))
-}
-
-pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResult<AgentStateText> {
-    let query = StateQuery { agent: request.name.clone() };
-    let Some(state) = query_host(control, &request.name, &query).await? else {
-        let reason = format!("{} exports no state, or is busy", request.name);
-        return Err(ErrorCode::Unavailable { reason }.into());
-    };
-
-    Ok(state)
 }
 
 /// Queries the node that runs an agent.

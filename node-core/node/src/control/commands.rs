@@ -42,7 +42,7 @@ use crate::{
     observe::{
         calls::CallGraph,
         doctor::DoctorReport,
-        inspect::{AgentStateText, MethodProfile, ServiceView},
+        inspect::{MethodProfile, ServiceView},
     },
     settings::SettingsView,
 };
@@ -102,9 +102,12 @@ crate::commands! {
     "agent.move" agent::relocate: MoveAgent => (),
         Operator T1 "Move an agent" "Pin an agent to a computer, or place it automatically."
         ["migrate", "place", "pin", "relocate"];
-    "agent.remove" agent::remove: RemoveAgent => (),
+    "agent.remove" removal::remove: RemoveAgent => (),
         Operator T1 "Remove an agent" "Stop an agent and delete its specification."
         ["delete", "retire", "rm"];
+    "agent.undo_remove" removal::undo: UndoRemoval => (),
+        Operator T0 "Undo the removal of an agent" "Bring back an agent that was removed on this \
+        computer, with its state or files." ["undelete", "restore", "rm"];
     "agent.call" message::call: CallAgent => CallAnswer,
         Worker T0 "Call an agent" "Send an agent a message and wait for its answer."
         ["message", "send", "request", "test"] Caller => Programs;
@@ -154,9 +157,9 @@ crate::commands! {
     "stack.service" stack_service::act: ActOnService => (),
         Operator T1 "Restart one service" "Start, stop or restart one service of a stack, while the \
         others keep running." ["compose", "container"];
-    "agent.state" agent::state: GetAgentState => AgentStateText,
-        Operator Read "Show an agent's state" "Show the state that an agent exports, without secrets."
-        ["inspect", "memory", "snapshot"];
+    "agent.state" data::state: GetAgentState => AgentStateText,
+        Operator Read "Show an agent's state" "Show the current state of an agent, or the state in \
+        one of its snapshots." ["inspect", "memory", "snapshot", "export"];
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
         Observer Read "List agents" "List all agents of the cluster."
         ["ls", "show"] Caller => Programs;
@@ -209,6 +212,12 @@ crate::commands! {
     "data.accept_loss" data::accept_loss: AcceptDataLoss => DataWaitView,
         Operator T1 "Start an agent without its newest data" "Start a waiting agent from the best \
         reachable snapshot, without later changes." ["lost", "waiting", "takeover"];
+    "data.continue" data::continue_anyway: ContinueAnyway => Vec<covey_types::Name>,
+        Operator T1 "Continue anyway" "Start several waiting agents from their best reachable \
+        snapshots, without later changes." ["lost", "waiting", "takeover"];
+    "data.set_unattended" data::set_unattended: SetUnattended => (),
+        Operator T1 "Continue without asking" "Let an agent, or the agents of a computer, continue \
+        even if the last changes may be missing." ["unattended", "waiting", "failover"];
     "data.start" data::start: StartWithData => (),
         Operator T0 "Begin with existing files" "Start a new agent whose data is a copy of a folder."
         ["data", "folder", "migrate"];

@@ -12,7 +12,10 @@
 
 mod disk;
 mod folder;
+mod state;
 
+use covey_node_logic::Command;
+pub use covey_node_logic::data_folders::UnattendedTarget;
 use covey_types::{Name, NodeId, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -23,6 +26,8 @@ pub use self::disk::{
 pub(super) use self::disk::{disk, set_disk};
 pub(super) use self::folder::list_folder;
 pub use self::folder::{FolderEntry, FolderListing, ListFolder};
+pub(super) use self::state::state;
+pub use self::state::{AgentStateText, GetAgentState};
 use super::{ApiResult, Control, dispatch::up_to, requests::requests_with};
 pub use crate::operations::data::{SnapshotError, view::*};
 use crate::operations::data::{
@@ -58,7 +63,24 @@ requests_with! {
     SendEdits
 }
 
-/// Replaces the files of an agent by a copy of a folder.
+/// Starts several agents that are waiting for unreachable data, each from its best snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ContinueAnyway {
+    /// Names of the agents. Those that no longer wait are skipped.
+    pub names: Vec<Name>,
+}
+
+/// Lets agents continue without asking, even if the last changes may be missing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetUnattended {
+    pub target: UnattendedTarget,
+    /// `false` lets them wait again.
+    pub on: bool,
+}
+
+/// Replaces the files of an agent by a copy of a folder, or its state by that in a JSON file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct PutData {
@@ -152,7 +174,13 @@ pub(super) async fn list(control: &Control, _: ListData) -> ApiResult<Vec<DataHi
 }
 
 pub(super) async fn history(control: &Control, request: GetDataHistory) -> ApiResult<DataHistory> {
-    Ok(History::collect(&control.node, &request.name).await?.view)
+    let mut history = History::collect(&control.node, &request.name).await?;
+    if !history.view.has_agent
+        && let Ok(last) = history.select(History::NEWEST)
+    {
+        history.view.holds_state = history.is_state(&control.node, &last).await;
+    }
+    Ok(history.view)
 }
 
 pub(super) async fn discard(control: &Control, request: DiscardData) -> ApiResult<()> {
@@ -165,6 +193,29 @@ pub(super) async fn accept_loss(
     request: AcceptDataLoss,
 ) -> ApiResult<DataWaitView> {
     Ok(history::accept_loss(&control.node, request.name).await?)
+}
+
+pub(super) async fn continue_anyway(
+    control: &Control,
+    request: ContinueAnyway,
+) -> ApiResult<Vec<Name>> {
+    let mut continued = Vec::new();
+    for name in request.names {
+        let history = History::tips(&control.node, &name).await?;
+        if history.view.wait.is_some() {
+            control
+                .execute(Command::AcceptDataLoss { name: name.clone() })
+                .await?;
+            continued.push(name);
+        }
+    }
+
+    Ok(continued)
+}
+
+pub(super) async fn set_unattended(control: &Control, request: SetUnattended) -> ApiResult<()> {
+    let SetUnattended { target, on } = request;
+    control.execute(Command::SetUnattended { target, on }).await
 }
 
 pub(super) async fn edits(control: &Control, request: ListEdits) -> ApiResult<Option<EditedFiles>> {

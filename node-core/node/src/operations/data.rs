@@ -2,7 +2,7 @@
 //!
 //! The cluster takes snapshots of each data folder by itself. This module has what a person does
 //! with them through `covey data` or the panel: list and compare them, and download or restore
-//! their files.
+//! their files. The state of an agent is stored in the same way, as the files of a folder.
 
 pub(crate) mod edits;
 mod error;
@@ -14,6 +14,7 @@ pub mod refresh;
 pub mod replace;
 mod running;
 mod selector;
+pub mod state;
 pub mod view;
 
 pub use self::{error::DataOperationError, running::DataOperations};

@@ -16,8 +16,8 @@ pub(crate) struct DataArgs {
     /// older versions.
     #[arg(long, conflicts_with = "builtin")]
     pub(crate) keep_data: bool,
-    /// Start with a copy of this folder as the agent's data
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["builtin", "replace"])]
+    /// Start with a copy of this folder as the agent's data. With `--keep-state`: a JSON file
+    #[arg(long, value_name = "FOLDER", conflicts_with = "replace")]
     pub(crate) data_from: Option<PathBuf>,
     /// How often to take a snapshot of the data. Default: 5s
     #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]

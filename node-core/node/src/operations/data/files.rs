@@ -16,6 +16,7 @@ use super::{
     DataOperationError, SnapshotError,
     history::{History, SelectedSnapshot},
     paths::{escape, local_folder, snapshot_path, unusable_folder},
+    state,
     view::{
         FileChanges, FileListing, LeftOutPaths, ListedFile, ListedKind, PathChange, PathChangeKind,
         WrittenSnapshot,
@@ -91,7 +92,8 @@ fn path_change(change: &FileChange) -> PathChange {
     PathChange { path: escape(&file.path), kind }
 }
 
-/// Writes the intact files of a snapshot to a new or empty folder of this computer.
+/// Writes the intact files of a snapshot to a new or empty folder of this computer. A state becomes
+/// a single file.
 pub(crate) async fn download(
     node: &NodeHandle,
     name: Name,
@@ -111,6 +113,10 @@ pub(crate) async fn download(
 
     let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
+
+    if path.is_none() && history.is_state(node, &selection).await {
+        return download_state(node, name, selection, folder).await;
+    }
 
     // A download of the whole snapshot also tells the person what the snapshot leaves out.
     let unprotected = match node.read(move |node| node.spec(&name).cloned()).await? {
@@ -148,6 +154,25 @@ pub(crate) async fn download(
         folder: folder.display().to_string(),
         left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
         unprotected,
+    })
+}
+
+async fn download_state(
+    node: &NodeHandle,
+    name: Name,
+    source: SelectedSnapshot,
+    folder: PathBuf,
+) -> Result<WrittenSnapshot, DataOperationError> {
+    let state = state::of_snapshot(node, name, &source).await?;
+    let target = folder.clone();
+    let work = node.parts.content.run(move |_| Ok(state::export(&state, &target)?));
+    work.await.map_err(|error| folder_error(&folder, error))?;
+
+    Ok(WrittenSnapshot {
+        snapshot: source.view,
+        folder: folder.display().to_string(),
+        left_out: LeftOutPaths::default(),
+        unprotected: Vec::new(),
     })
 }
 

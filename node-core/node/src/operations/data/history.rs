@@ -8,7 +8,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use covey_node_logic::{
-    Command,
+    Command, Node,
     data_folders::{DataRisk, DataStatus, DataWait, StoredSnapshot},
     node::{NodeState, NodeView},
     procedures::restore::KnownData,
@@ -23,6 +23,7 @@ use futures::future::join_all;
 use super::{
     DataOperationError, SnapshotError,
     selector::SnapshotSelector,
+    state,
     view::{DataHistory, DataWaitView, SnapshotOffer, SnapshotStanding, SnapshotView},
 };
 use crate::{NodeHandle, Views, base::requests::AskError, data_folders::snapshot_catalogs};
@@ -44,6 +45,26 @@ pub struct SelectedSnapshot {
     pub view: SnapshotView,
 }
 
+/// What this node knows about the data of one name without asking other members.
+struct LocalKnowledge {
+    data: KnownData,
+    /// `true` if an agent of this name keeps a state.
+    holds_state: bool,
+}
+
+impl LocalKnowledge {
+    fn new(node: &Node, data: KnownData) -> Self {
+        let holds_state = node.spec(&data.name).is_some_and(|spec| spec.handoff.state);
+        Self { data, holds_state }
+    }
+
+    async fn read(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
+        let name = name.clone();
+        node.read(move |node| Self::new(node, KnownData::from_node(node, name)))
+            .await
+    }
+}
+
 impl History {
     /// The argument with which [`Self::select`] returns the newest snapshot.
     pub const NEWEST: Option<&'static str> = None;
@@ -53,8 +74,12 @@ impl History {
         let views = node.view_now().await?;
         let agents: Vec<Name> = views.agents.iter().map(|agent| agent.id.clone()).collect();
 
-        let entries = node.read(move |node| KnownData::all(node, agents)).await?;
+        let entries = node.read(move |node| {
+            let known = KnownData::all(node, agents).into_iter();
+            Vec::from_iter(known.map(|known| LocalKnowledge::new(node, known)))
+        });
         Ok(entries
+            .await?
             .into_iter()
             .map(|known| Self::new(known, BTreeMap::new(), &views))
             .collect())
@@ -67,8 +92,7 @@ impl History {
     ///
     /// If the node has stopped.
     pub async fn tips(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
-        let name = name.clone();
-        let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
+        let local_data = LocalKnowledge::read(node, name).await?;
         let views = node.view_now().await?;
         Ok(Self::new(local_data, BTreeMap::new(), &views))
     }
@@ -102,17 +126,23 @@ impl History {
             }
         }
 
-        let name = name.clone();
-        let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
+        let local_data = LocalKnowledge::read(node, name).await?;
         let mut history = Self::new(local_data, snapshots_by_id, &views);
         history.view.silent = silent;
         Ok(history)
     }
 
-    /// Builds the history from the tips in `local_data`, and the `snapshots` that members reported.
+    /// Returns `true` if a snapshot of this history is to be treated as a state.
+    pub(crate) async fn is_state(&self, node: &NodeHandle, source: &SelectedSnapshot) -> bool {
+        // A data folder may have files of the same names. Unreadable files are treated as files.
+        let has_folder = self.view.has_agent && !self.view.holds_state;
+        !has_folder && matches!(state::is_state(node, source).await, Ok(true))
+    }
+
+    /// Builds the history from the tips that this node knows, and the `snapshots` that members reported.
     /// `snapshots` is empty if no member was asked.
     fn new(
-        local_data: KnownData,
+        LocalKnowledge { data: local_data, holds_state }: LocalKnowledge,
         mut snapshots: BTreeMap<String, StoredSnapshot>,
         views: &Views,
     ) -> Self {
@@ -147,6 +177,7 @@ impl History {
         let view = DataHistory {
             name,
             has_agent,
+            holds_state,
             snapshots: rows,
             silent: Vec::new(),
             wait,

@@ -32,6 +32,7 @@ use super::{
     files::{check_separable, fetch_pages, folder_error, tree_with_only_path},
     history::History,
     paths::{local_folder, snapshot_path, unusable_folder},
+    state,
     view::SnapshotView,
 };
 use crate::{NodeHandle, base::requests::AskError, preflight::PreflightQuery};
@@ -66,16 +67,28 @@ async fn put_folder(
 ) -> Result<ReplacementResult, DataOperationError> {
     let spec = data_spec(&node, &name).await?;
     let _guard = node.parts.content.store().guard();
-    check_layout(&spec, &folder).await?;
-
-    let mut content = store_folder(&node, &name, folder, exclude_patterns(&spec))
-        .await?
-        .content;
+    let mut content = store_input(&node, &name, &spec, folder).await?;
     if matches!(spec.runtime, Runtime::Project(_)) {
         content = inherit_owners(&node, &name, content).await?;
     }
 
     replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
+}
+
+/// Checks that a path of this computer has data for an agent, and stores it. The caller must hold
+/// an eviction guard of the store.
+async fn store_input(
+    node: &NodeHandle,
+    name: &Name,
+    spec: &AgentSpec,
+    path: PathBuf,
+) -> Result<ContentId, DataOperationError> {
+    if spec.handoff.state {
+        return state::import(node, name, &path).await;
+    }
+
+    check_layout(spec, &path).await?;
+    Ok(store_folder(node, name, path, exclude_patterns(spec)).await?.content)
 }
 
 /// Checks that a folder meant for a stack has the subfolder for volumes. If the user passed the
@@ -155,13 +168,21 @@ async fn restore_snapshot(
     path: Option<PathBuf>,
     discards_unsaved: bool,
 ) -> Result<(SnapshotView, ReplacementResult), DataOperationError> {
-    // Only an existing agent with a data folder can be restored.
-    data_spec(&node, &name).await?;
+    // Only an existing agent with a data folder or a state can be restored.
+    let has_state = data_spec(&node, &name).await?.handoff.state;
+    if has_state && path.is_some() {
+        return Err(SnapshotError::PartOfState { name }.into());
+    }
 
     let history = History::collect(&node, &name).await?;
     let source = history.select(Some(&snapshot))?;
     let content = &node.parts.content;
     let _guard = content.store().guard();
+
+    // A removed agent of this name may have had a data folder. An empty snapshot is the beginning.
+    if has_state && source.view.files > 0 && !state::is_state(&node, &source).await? {
+        return Err(SnapshotError::NoState { name }.into());
+    }
 
     let sources = [node.id()].into_iter().chain(source.view.nodes.clone()).collect();
     let mut replacement =
@@ -332,11 +353,7 @@ async fn start_from_folder(
     folder: PathBuf,
 ) -> Result<(), DataOperationError> {
     let _guard = node.parts.content.store().guard();
-    check_layout(&spec, &folder).await?;
-
-    let content = store_folder(&node, &spec.name, folder, exclude_patterns(&spec))
-        .await?
-        .content;
+    let content = store_input(&node, &spec.name, &spec, folder).await?;
     node.parts.content.sync_program(&spec).await?;
 
     let set = DataSetId(random_id()?);
@@ -352,7 +369,7 @@ async fn start_from_folder(
 async fn prepare_start(node: &NodeHandle, spec: &AgentSpec) -> Result<(), DataOperationError> {
     spec.check()?;
     let name = spec.name.clone();
-    if spec.data.is_none() {
+    if !spec.keeps_state() {
         return Err(SnapshotError::NoDataFolder { name }.into());
     }
     check_names(node, spec).await
@@ -409,17 +426,17 @@ pub async fn await_catalog(node: &NodeHandle, name: &Name) -> Result<(), DataOpe
     }
 }
 
-/// Returns the specification of an agent, or of a replica, with a data folder.
+/// Returns the specification of an agent, or of a replica, with a data folder or a state.
 ///
 /// # Errors
 ///
-/// If no agent with a data folder has this name.
+/// If no such agent has this name.
 pub async fn data_spec(node: &NodeHandle, name: &Name) -> Result<AgentSpec, DataOperationError> {
     let agent = name.clone();
     let spec = node.read(move |node| node.spec(&agent).cloned()).await?;
 
     if let Some(spec) = spec
-        && spec.data.is_some()
+        && spec.keeps_state()
         && spec.instances().any(|instance| instance == *name)
     {
         return Ok(Arc::unwrap_or_clone(spec));

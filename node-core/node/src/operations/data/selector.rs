@@ -198,6 +198,7 @@ mod tests {
         DataHistory {
             name: Name::new("notes").unwrap(),
             has_agent: true,
+            holds_state: false,
             snapshots: rows.iter().map(snapshot).collect(),
             silent: Vec::new(),
             wait: None,

@@ -12,8 +12,12 @@ use ts_rs::TS;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DataHistory {
     pub name: Name,
-    /// `true` if an agent of this name exists, and has a data folder.
+    /// `true` if an agent of this name exists, and has a data folder or a state.
     pub has_agent: bool,
+    /// `true` if the data is a state. For a removed agent, only its full history tells.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub holds_state: bool,
     /// Snapshots: first the newest, then the others by descending time.
     pub snapshots: Vec<SnapshotView>,
     /// Live members that did not reply: their snapshots may be missing.

@@ -62,10 +62,33 @@ pub(super) async fn data(person: &Person<'_>) {
     .await;
     assert!(matches!(refusal, SnapshotError::NotDiscardable { .. }), "{refusal}");
 
+    let continued = person.run("data.continue", json!({ "names": ["notes.1"] })).await;
+    assert_eq!(continued, json!([]), "an agent that does not wait is skipped");
+
+    unattended(person).await;
     leftovers(person, scratch.path()).await;
     disk(person, scratch.path()).await;
     empty_folder(person, scratch.path()).await;
+    undo_removal(person).await;
     discard_after_removal(person).await;
+}
+
+async fn unattended(person: &Person<'_>) {
+    let node = person.run("node.list", json!({})).await[0]["id"].clone();
+    for (target, list) in
+        [(json!({ "agent": "notes" }), "agent.list"), (json!({ "node": node }), "node.list")]
+    {
+        for on in [true, false] {
+            person
+                .run("data.set_unattended", json!({ "target": target, "on": on }))
+                .await;
+            person
+                .await_reply((list, json!({})), |rows| {
+                    rows.as_array().unwrap().iter().any(|row| row["unattended"] == true) == on
+                })
+                .await;
+        }
+    }
 }
 
 async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
@@ -121,6 +144,26 @@ async fn empty_folder(person: &Person<'_>, scratch: &std::path::Path) {
     assert_eq!(fs::read_dir(copy).unwrap().count(), 0);
 }
 
+async fn undo_removal(person: &Person<'_>) {
+    let notes = json!({ "name": "notes" });
+    let history = ("data.history", json!({ "name": "notes.2" }));
+    let newest = person.run(history.0, history.1.clone()).await["snapshots"][0]["id"].clone();
+    person.run("agent.remove", notes.clone()).await;
+    person
+        .await_value(history.clone(), "/snapshots/0/standing", "removed")
+        .await;
+
+    person.run("agent.undo_remove", notes.clone()).await;
+
+    let reply = person
+        .await_reply(history, |reply| reply["snapshots"][0]["standing"] == "newest")
+        .await;
+    assert_eq!(reply["snapshots"][0]["id"], newest);
+    assert_eq!(file_names(person, "notes.2").await, ["letters"]);
+    let refusal = expect_data_error(person, "agent.undo_remove", notes).await;
+    assert!(matches!(refusal, SnapshotError::NoUndo { .. }), "{refusal}");
+}
+
 async fn discard_after_removal(person: &Person<'_>) {
     person.run("agent.remove", json!({ "name": "notes" })).await;
     let history = ("data.history", json!({ "name": "notes.2" }));
@@ -134,6 +177,9 @@ async fn discard_after_removal(person: &Person<'_>) {
         )
         .await;
     person.await_value(history, "/snapshots", json!([])).await;
+
+    let refusal = expect_data_error(person, "agent.undo_remove", json!({ "name": "notes" })).await;
+    assert!(refusal.to_string().contains("discarded"), "{refusal}");
 }
 
 async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
