@@ -1,6 +1,7 @@
 //! Snapshots and backups bring back a deleted file, an agent, and a whole cluster.
 
 mod restore;
+mod state;
 
 use std::{
     fs,

@@ -71,6 +71,9 @@ pub(crate) struct ClusterManifest {
     pub(crate) computers: BTreeMap<NodeId, String>,
     /// All agents, including those that have snapshots of their own.
     pub(crate) agents: Vec<SavedAgent>,
+    /// `false` in the backups of versions that left out the states of agents.
+    #[serde(default)]
+    pub(crate) has_states: bool,
     pub(crate) secrets: Vec<SavedSecret>,
     pub(crate) options: Option<BackupOptions>,
     pub(crate) settings: Vec<SettingChange>,

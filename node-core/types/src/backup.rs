@@ -73,7 +73,7 @@ impl AgentSpec {
         match &self.runtime {
             Runtime::Project(_) => true,
             Runtime::Program(program) if program.tree.is_some() => true,
-            _ => self.data.is_some() || !self.host_locations().is_empty(),
+            _ => self.keeps_state() || !self.host_locations().is_empty(),
         }
     }
 

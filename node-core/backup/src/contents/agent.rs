@@ -7,10 +7,17 @@ use std::{
     sync::Arc,
 };
 
-use covey_node::{NodeHandle, base::requests::AskError, operations::stack_text};
+use covey_node::{
+    NodeHandle,
+    base::requests::AskError,
+    operations::{
+        data::state::{STATE_FILE, of_tree},
+        stack_text,
+    },
+};
 use covey_node_logic::Node;
 use covey_os::clock;
-use covey_restic::{Labels, RepositoryError, Snapshot, SourceEntry, SourceKind, Writer};
+use covey_restic::{Content, Labels, RepositoryError, Snapshot, SourceEntry, SourceKind, Writer};
 use covey_types::{
     Name,
     agent::{
@@ -112,6 +119,9 @@ async fn attempt(
 
     match folder {
         Some(folder) => Box::pin(backup.add_live_data(folder)).await,
+        None if backup.manifest.agent.spec.handoff.state => {
+            Box::pin(backup.add_state(node)).await?;
+        }
         None => Box::pin(backup.add_data(node)).await?,
     }
     Box::pin(backup.add_program(node)).await;
@@ -222,6 +232,24 @@ impl AgentBackup {
         Ok(())
     }
 
+    /// Adds the state as one file with all its changes, which is of use without Covey too.
+    async fn add_state(&mut self, node: &NodeHandle) -> Result<(), ContentsError> {
+        let Some(data) = &self.data else { return Ok(()) };
+        let members = node.read(state::present_members).await?;
+        let saved = of_tree(node, data.files.content, &members).await;
+        let Some(saved) = saved.map_err(io::Error::other)? else {
+            return Ok(());
+        };
+
+        self.draft.add_entries([SourceEntry {
+            path: Path::new(layout::DATA).join(STATE_FILE),
+            kind: SourceKind::File(Content::from_bytes(saved.0.to_vec())),
+            metadata: layout::private_metadata(data.taken),
+        }]);
+        self.manifest.data = Some(layout::DATA.to_owned());
+        Ok(())
+    }
+
     /// Adds the data folder as it is now, which needs no room on its computer.
     async fn add_live_data(&mut self, folder: LiveMount) {
         if let Ok(record) = folder.read(Project::VOLUME_RECORD).await {
@@ -329,7 +357,7 @@ fn newest_data(
     name: &Name,
     lag: Option<&str>,
 ) -> Result<Option<DataSnapshot>, ContentsError> {
-    if spec.data.is_none() {
+    if !spec.keeps_state() {
         return Ok(None);
     }
 

@@ -70,6 +70,7 @@ fn read_shared_values(node: &Node) -> ClusterManifest {
         time: clock::wall(),
         computers: state::computers(node),
         agents: node.specs().map(|spec| state::agent(node, spec)).collect(),
+        has_states: true,
         options: node.backup_options(),
         counters: node.crdt_counters().collect(),
         variables: node.crdt_variables(CrdtScope::Global, usize::MAX),
@@ -96,10 +97,6 @@ fn left_out(node: &Node) -> Vec<String> {
     if node.tls_authority().is_some() {
         let sentence = "The key for HTTPS isn't in the backup. After a restore, turn HTTPS on \
                         again, and install the new certificate on your devices.";
-        sentences.push(sentence.to_owned());
-    }
-    if node.specs().any(|spec| spec.handoff.state) {
-        let sentence = "State that agents keep in memory and hand off isn't in the backup.";
         sentences.push(sentence.to_owned());
     }
 

@@ -56,6 +56,15 @@ pub(super) async fn needs_live_read(
     name: &Name,
     failure: Option<&RefreshFailure>,
 ) -> Result<bool, AskError> {
+    // The folder of a state is out of date while its agent runs.
+    let agent = name.clone();
+    if node
+        .read(move |node| node.spec(&agent).is_some_and(|spec| spec.handoff.state))
+        .await?
+    {
+        return Ok(false);
+    }
+
     match failure {
         Some(RefreshFailure::Failed(_)) => Ok(true),
         Some(RefreshFailure::Postponed) => {

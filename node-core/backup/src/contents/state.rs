@@ -15,6 +15,11 @@ pub(super) fn computers(node: &Node) -> BTreeMap<NodeId, String> {
         .collect()
 }
 
+pub(super) fn present_members(node: &Node) -> Vec<NodeId> {
+    let present = node.members().filter(|(_, _, state)| state.is_present());
+    present.map(|(id, ..)| id).collect()
+}
+
 pub(super) fn agent(node: &Node, spec: &AgentSpec) -> SavedAgent {
     let instances: Vec<_> = spec.instances().filter_map(|name| node.agent(&name)).collect();
     SavedAgent {

@@ -81,6 +81,10 @@ pub(super) fn of_agent(manifest: &AgentManifest, paths: &BTreeMap<String, String
         _ => "The data is in data/. The settings are in covey.json.".to_owned(),
     });
 
+    if manifest.agent.spec.handoff.state && manifest.data.is_some() {
+        paragraphs.push("Its state is the JSON file data/state.json.".to_owned());
+    }
+
     let mounts: Vec<String> = paths
         .iter()
         .map(|(source, path)| format!("{source} is in {path}"))

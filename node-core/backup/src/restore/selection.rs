@@ -16,6 +16,9 @@ use crate::{
     restore::browse::{read_manifest, runs::RunContents},
 };
 
+/// Note for an agent that had saved no state yet, or whose backup is from before states were saved.
+const NO_STATE: &str = "This backup has no state of it, so it starts without one.";
+
 /// Agent with everything that a restore needs of it.
 pub(super) struct SelectedAgent {
     pub(super) saved: SavedAgent,
@@ -83,7 +86,9 @@ pub(super) async fn select(
 
         let saved = listed.get(&row.name).copied();
         let result = match saved {
-            Some(saved) if !saved.spec.has_files() => Ok(without_files(contents, saved)),
+            Some(saved) if !contents.has_files_of(&saved.spec) => {
+                Ok(without_files(contents, saved))
+            }
             _ => Box::pin(with_files(reader, contents, &row.name, saved)).await,
         };
         let spec = result
@@ -122,7 +127,7 @@ fn without_files(contents: &RunContents, saved: &SavedAgent) -> SelectedAgent {
         instances: Vec::new(),
         live_mounts: BTreeMap::new(),
         time: contents.run.time,
-        notes: Vec::new(),
+        notes: Vec::from_iter(saved.spec.handoff.state.then(|| NO_STATE.to_owned())),
     }
 }
 
@@ -156,6 +161,9 @@ async fn with_files(
                 .chain(&instance.manifest.left_out)
                 .cloned(),
         );
+        if saved.spec.handoff.state && instance.manifest.data.is_none() {
+            notes.insert(NO_STATE.to_owned());
+        }
         instances.push(instance);
     }
 

@@ -141,7 +141,17 @@ impl ChosenFiles {
         let name = &self.manifest.name;
         let spec = replace::data_spec(node, name).await.map_err(refused)?;
 
-        let is_all = self.path.as_os_str().is_empty();
+        let has_state = self.manifest.agent.spec.handoff.state;
+        if has_state != spec.handoff.state {
+            return Err(refused(format!(
+                "a state and a data folder can't replace each other; download the files with \
+                 `covey backup get {name}`"
+            )));
+        }
+
+        // The file of a state replaces all that the agent has, or later changes would apply to it.
+        let is_all =
+            self.path.as_os_str().is_empty() || (has_state && self.path.starts_with(layout::DATA));
         let inner = if is_all {
             Some(Path::new(""))
         } else {

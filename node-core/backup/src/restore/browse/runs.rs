@@ -8,7 +8,10 @@ use std::{
 };
 
 use covey_restic::Snapshot;
-use covey_types::{Name, Wall};
+use covey_types::{
+    Name, Wall,
+    agent::{AgentSpec, Handoff},
+};
 
 use crate::{
     manifest::{ClusterManifest, SavedAgent},
@@ -74,6 +77,18 @@ impl RunContents {
         self.cluster.as_ref().map_or(&[], |(_, manifest)| &manifest.agents)
     }
 
+    /// Returns `true` if the run was meant to write snapshots of this agent.
+    pub(crate) fn has_files_of(&self, spec: &AgentSpec) -> bool {
+        let lacks_states = self
+            .cluster
+            .as_ref()
+            .is_some_and(|(_, manifest)| !manifest.has_states);
+        if lacks_states && spec.handoff.state {
+            return AgentSpec { handoff: Handoff::default(), ..spec.clone() }.has_files();
+        }
+        spec.has_files()
+    }
+
     /// Returns the newest snapshot of an agent or a replica.
     pub(crate) fn newest(&self, name: &Name) -> Option<&Snapshot> {
         self.history
@@ -123,8 +138,9 @@ impl RunContents {
     pub(crate) fn agents(&self) -> Vec<StoredAgent> {
         let mut agents = BTreeMap::new();
         for SavedAgent { spec, .. } in self.saved_agents() {
+            let has_files = self.has_files_of(spec);
             for name in spec.instances() {
-                let row = match spec.has_files().then(|| self.newest(&name)).flatten() {
+                let row = match has_files.then(|| self.newest(&name)).flatten() {
                     Some(snapshot) => self.row(name.clone(), snapshot),
                     None => StoredAgent {
                         name: name.clone(),
@@ -132,7 +148,7 @@ impl RunContents {
                         time: self.run.time,
                         size: 0,
                         is_removed: false,
-                        warning: spec.has_files().then(|| "No backup has its files.".to_owned()),
+                        warning: has_files.then(|| "No backup has its files.".to_owned()),
                     },
                 };
                 agents.insert(name, row);
@@ -217,6 +233,34 @@ mod tests {
         assert!(!contents.run.is_complete && gone.is_removed && !new.is_removed);
         assert_eq!(wiki.snapshot.as_deref(), Some("a2"));
         assert!(wiki.warning.is_some() && new.warning.is_none());
+    }
+
+    #[test]
+    fn only_a_backup_with_states_misses_the_snapshot_of_a_state() {
+        let snapshots = [snapshot("a", 1, None)];
+        let spec = json!({
+            "name": "tally", "handoff": { "state": true, "checkpoint_ms": 1_000 },
+            "runtime": { "kind": "builtin", "agent": "counter" },
+        });
+        let mut manifest = serde_json::to_value(ClusterManifest::default()).unwrap();
+        manifest["agents"] = json!([{ "spec": spec, "should_run": true, "stopped_services": [] }]);
+        manifest.as_object_mut().unwrap().remove("has_states");
+        let former: ClusterManifest = serde_json::from_value(manifest).unwrap();
+        let present = ClusterManifest { has_states: true, ..former.clone() };
+
+        let is_missed = [former, present].map(|manifest| {
+            let contents = RunContents {
+                history: snapshots.to_vec(),
+                run: list(&snapshots, None).remove(0),
+                affected: BTreeSet::new(),
+                cluster: Some((snapshots[0].clone(), manifest)),
+                notes: Vec::new(),
+                errors: Vec::new(),
+            };
+            contents.agents()[0].warning.is_some()
+        });
+
+        assert_eq!(is_missed, [false, true]);
     }
 
     /// Returns a snapshot of a writer whose clock runs backwards.
