@@ -45,6 +45,79 @@ test("conflict shows what differs, and a restore of its side decides it", async 
   });
 });
 
+test("state is shown, and a conflict of it is exported and decided as a whole", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const name = "counter-1";
+    const [newest] = historyOf(node).snapshots;
+    const conflict = { ...newest, id: "c0".repeat(32), standing: "conflict" };
+    const snapshots = [newest, conflict];
+    node.stub("data.history", {
+      ...historyOf(node),
+      name,
+      holds_state: true,
+      snapshots,
+    });
+    node.stub("agent.state", ({ snapshot }) => ({
+      snapshot: snapshot ? conflict : newest,
+      size: 30,
+      text: `{\n  "orders": ${snapshot ? "7" : "12345678901234567891"}\n}`,
+      is_cut: false,
+      warning: null,
+    }));
+    node.stub("data.get", ({ folder }) => ({
+      snapshot: conflict,
+      folder,
+      left_out: { paths: [], total: 0 },
+      unprotected: [],
+    }));
+    node.stub("data.restore", conflict);
+    const button = (label) => page.getByRole("button", { name: label });
+
+    await go(`#/agents/${name}?tab=data`);
+    await page.getByText('"orders": 12345678901234567891').waitFor();
+    await page.getByText("Covey can't merge two states.").waitFor();
+    assert.equal(await button(/^Turn o|deleted file/).count(), 0);
+    await expectAccessible(page);
+
+    for (const label of ["Export this state…", "Export the current state…"]) {
+      await button(label).click();
+      await page
+        .getByRole("dialog")
+        .getByText("Export", { exact: true })
+        .click();
+      await page.getByRole("dialog").waitFor({ state: "detached" });
+    }
+    const exported = node.requestsOf("data.get").map((it) => it.snapshot);
+    assert.deepEqual(exported, [conflict.id, "newest"]);
+
+    await page.getByLabel("Open the snapshot").last().click();
+    await page.getByRole("dialog").getByText('"orders": 7').waitFor();
+    await button("Restore…").click();
+    await button("Restore this state").click();
+    await expect
+      .poll(() => node.requestsOf("data.restore"))
+      .toEqual([{ name, snapshot: conflict.id }]);
+  });
+});
+
+test("undo of a removal asks for the same agent, not for a new one", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    node.stub("agent.remove");
+    node.stub("agent.undo_remove");
+    await go("#/agents/notes");
+    await page.getByRole("button", { name: "More actions" }).click();
+    await page.getByRole("button", { name: "Remove…" }).click();
+    await page.getByRole("dialog").getByRole("textbox").fill("notes");
+    await page.getByRole("button", { name: "Remove notes" }).click();
+
+    await page.getByRole("button", { name: "Undo" }).click();
+
+    await expect
+      .poll(() => node.requestsOf("agent.undo_remove"))
+      .toEqual([{ name: "notes" }]);
+  });
+});
+
 test("page of a stack offers to send the files edited at home", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const name = "notes";

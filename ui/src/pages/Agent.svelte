@@ -10,7 +10,6 @@
   import AgentHead from "$features/agents/AgentHead.svelte";
   import Console from "$features/agents/Console.svelte";
   import { duplicate } from "$features/agents/edit";
-  import ExportedState from "$features/agents/ExportedState.svelte";
   import Logs from "$features/agents/Logs.svelte";
   import MoreMenu from "$features/agents/MoreMenu.svelte";
   import PortConsent from "$features/agents/PortConsent.svelte";
@@ -26,7 +25,9 @@
   import AgentBackup from "$features/backup/AgentBackup.svelte";
   import Leftovers from "$features/data/Leftovers.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
+  import StateText from "$features/data/StateText.svelte";
   import SyncReplication from "$features/data/SyncReplication.svelte";
+  import Unattended from "$features/data/Unattended.svelte";
   import Problems from "$features/problems/Problems.svelte";
   import ComposeText from "$features/stacks/ComposeText.svelte";
   import FileDifference from "$features/stacks/FileDifference.svelte";
@@ -70,6 +71,8 @@
   const hasReplicas = $derived(group !== undefined && isReplicaSet(group));
   /** Name of the specification, which replicas share. */
   const specName = $derived(agent?.replica_of ?? id);
+  /** Name of a removed agent, also on the page of one of its replicas. */
+  const removedName = $derived(id.replace(/\.\d+$/, ""));
   const isCopy = $derived(specName !== id);
   const hasMessages = $derived(
     agent !== undefined && !hasReplicas && acceptsMessages(agent.runtime),
@@ -77,7 +80,10 @@
   const hasTools = $derived(
     agent !== undefined && !acceptsMessages(agent.runtime) && servesMcp(agent),
   );
-  const hasData = $derived(!hasReplicas && Boolean(specResult?.ok && specResult.value.data));
+  const spec = $derived(specResult?.ok ? specResult.value : undefined);
+  const hasState = $derived(spec?.handoff.state ?? false);
+  const keepsData = $derived(hasState || Boolean(spec?.data));
+  const hasData = $derived(!hasReplicas && keepsData);
   const hasTerminal = $derived(
     agent !== undefined &&
       !["builtin", "endpoint"].includes(agent.runtime.kind) &&
@@ -88,7 +94,7 @@
     { value: "overview", label: "Overview" },
     { value: "logs", label: "Logs" },
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
-    ...(hasData ? [{ value: "data", label: "Data" }] : []),
+    ...(hasData ? [{ value: "data", label: hasState ? "State" : "Data" }] : []),
     { value: "versions", label: "History" },
     compose ? { value: "compose", label: "Compose" } : { value: "settings", label: "Settings" },
   ]);
@@ -108,7 +114,6 @@
   );
   /** Changes with each new instance and each new version, which reloads the specification. */
   const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""} ${agent.updated ?? ""}`);
-  const spec = $derived(specResult?.ok ? specResult.value : undefined);
   const strategy = $derived(spec && strategyOf(spec.placement, agent?.unprotected, spec.runtime));
   const specReason = $derived(
     specResult === undefined
@@ -290,16 +295,24 @@
       <Section title="Make a call" card>
         <Console name={id} {nodeName} running={statusOf(agent) === "running"} />
       </Section>
-      {#if spec?.handoff.state && statusOf(agent) === "running"}
-        <Section title="State" card><ExportedState name={id} /></Section>
+      {#if hasState}
+        <Section title="State" card><StateText name={id} onRequest /></Section>
       {/if}
     {:else if tab === "data"}
-      {#if spec}<SyncReplication {agent} {spec} {reason} />{/if}
+      {#if spec?.data}<SyncReplication {agent} {spec} {reason} />{/if}
+      {#if (agent.replication || agent.unattended) && !cluster.alone && operatorReason() === null}
+        {const host = $derived(cluster.nodeById.get(agent.node ?? agent.pin ?? ""))}
+        <Unattended
+          target={{ agent: specName }}
+          on={agent.unattended === true}
+          chosenFor={host?.unattended ? host.name : undefined}
+        />
+      {/if}
       {@render snapshots("all")}
     {:else if tab === "versions"}
       <Versions
         name={specName}
-        hasData={Boolean(spec?.data)}
+        hasData={keepsData}
         now={now()}
         {nodeName}
         reason={operatorReason()}
@@ -325,7 +338,15 @@
           onconnect={remedies.connect}
         />
       {:else}
-        <Survival {agent} {strategy} nodes={cluster.nodes} {nodeName} {reason} actions={remedies} />
+        <Survival
+          {agent}
+          {hasState}
+          {strategy}
+          nodes={cluster.nodes}
+          {nodeName}
+          {reason}
+          actions={remedies}
+        />
       {/if}
       <Unprotected places={agent.unprotected ?? []} />
       {#if !hasReplicas}<AgentBackup {agent} />{/if}
@@ -336,11 +357,16 @@
         <FileDifference name={specName} revision={compose.parts.join()} />
       {/if}
       <Leftovers origin={id} />
-      <AgentOverview {group} {strategy} {nodeName} />
+      <AgentOverview {group} {hasState} {strategy} {nodeName} />
     {/if}
   {:else if cluster.agentsLoaded && route().query["tab"] === "data"}
     <h1>{id}</h1>
-    <p>No agent has this name now. Its snapshots stay until you discard them.</p>
+    <p>
+      No agent has this name now. Its snapshots stay until you discard them.
+      <Button small reason={operatorReason()} onclick={() => commands.undoRemoval(removedName)}>
+        Bring {removedName} back
+      </Button>
+    </p>
     {@render snapshots("all")}
   {:else if isOverdue && cluster.agentsLoaded}
     <Empty title="Agent not found" text="{id} was removed or never started." />

@@ -32,10 +32,12 @@
 
   type Props = {
     group: AgentGroup;
+    /** True if the agent's data is a state, and not a folder. */
+    hasState: boolean;
     strategy: ComponentProps<typeof Explain>["strategy"];
     nodeName: (id: string) => string;
   };
-  const { group, strategy, nodeName }: Props = $props();
+  const { group, hasState, strategy, nodeName }: Props = $props();
 
   const agent = $derived(group.agents[0]);
   /** Name of the agent; undefined for a set of replicas. */
@@ -114,6 +116,7 @@
   <div class="cards">
     {#if agent.data}<AgentData
         copy={agent.data}
+        isState={hasState}
         replication={agent.replication}
         {problems}
         now={now()}

@@ -1,4 +1,4 @@
-<!-- @component Newest snapshot of an agent's data folder: its age, and the computers that have it. -->
+<!-- @component Newest snapshot of an agent's folder or state: its age, and the computers that have it. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Properties from "$design/Properties.svelte";
@@ -11,12 +11,13 @@
 
   type Props = {
     copy: DataView;
+    isState: boolean;
     replication: SyncReplicationView | undefined;
     problems: readonly ProblemView[];
     now: number;
     nodeName: (id: string) => string;
   };
-  const { copy, replication, problems, now, nodeName }: Props = $props();
+  const { copy, isState, replication, problems, now, nodeName }: Props = $props();
 
   /** Shortest pause that is mentioned. A shorter one does not disturb the users of a program. */
   const NOTICEABLE_PAUSE_US = 1_000_000;
@@ -26,9 +27,11 @@
   );
 </script>
 
-<Section title="Data" card>
+<Section title={isState ? "State" : "Data"} card>
   {#snippet tools()}
-    <Button small onclick={() => setQuery({ tab: "data" })}>Get back a file…</Button>
+    <Button small onclick={() => setQuery({ tab: "data" })}>
+      {isState ? "Show or restore…" : "Get back a file…"}
+    </Button>
   {/snippet}
   <Properties>
     <dt>Newest snapshot</dt>

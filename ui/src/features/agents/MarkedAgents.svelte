@@ -78,7 +78,7 @@
       reason={disabledReason}
       effects={[
         `Stops ${what}.`,
-        "Deletes their settings, files and saved state on every computer. This cannot be undone.",
+        "Deletes their settings. Their saved state and their snapshots stay until you discard them.",
       ]}
       onconfirm={() => bulk.remove(names)}
     >

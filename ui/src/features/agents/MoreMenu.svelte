@@ -67,7 +67,7 @@
       `Stops ${name}.`,
       isStack
         ? "Your folders and adopted volumes stay, but may be out of date. To continue under Docker Compose, release it instead."
-        : "Deletes its settings, files and saved state on every computer.",
+        : "Deletes its settings. Its saved state and its snapshots stay until you discard them.",
       "Its events are kept.",
     ]}
     onconfirm={onremove}

@@ -88,14 +88,7 @@
 <Options
   title="Placement"
   note={describePlacement(draft)}
-  faults={[
-    faults.replicas,
-    faults.name,
-    faults.near,
-    faults.apart,
-    faults.class,
-    faults.checkpoint,
-  ]}
+  faults={[faults.replicas, faults.name, faults.near, faults.apart, faults.class]}
 >
   <NumberField
     label="Copies"
@@ -156,14 +149,6 @@
     />
   {/if}
   {#if keepsState(draft)}
-    <NumberField
-      label="Checkpoint interval (ms)"
-      hint="Copies the state to a second computer, for recovery after a crash."
-      fault={faults.checkpoint}
-      min={100}
-      max={3_600_000}
-      bind:value={draft.checkpointMs}
-    />
     <SelectField
       label="When a computer joins"
       hint="A new computer can take over its share of the agents."

@@ -19,6 +19,8 @@
 
   type Props = {
     agent: AgentView;
+    /** True if the agent's data is a state, and not a folder. */
+    hasState: boolean;
     strategy: PlacementStrategy | undefined;
     nodes: readonly NodeView[];
     nodeName: (id: string) => string;
@@ -31,7 +33,7 @@
       uncordon: (node: NodeView) => unknown;
     };
   };
-  const { agent, strategy, nodes, nodeName, reason, actions }: Props = $props();
+  const { agent, hasState, strategy, nodes, nodeName, reason, actions }: Props = $props();
 
   let target = $state.raw<FailoverTargetView>();
   let candidates = $state.raw<readonly CandidateView[]>([]);
@@ -108,13 +110,15 @@
         If {nodeName(host)} is lost: continues on
         {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}>
             {nodeName(target.to)}
-          </a>{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
-          with its data; only the latest changes can be missing{/if}
+          </a>{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed {hasState
+            ? "change"
+            : "HTTP write"}{:else if agent.data}, with its data; only the latest changes can be
+          missing{/if}
       </p>
       {#if target.without_services}
         <p>These services wait for {nodeName(host)}: {target.without_services.join(", ")}.</p>
       {/if}
-      {#if agent.data && !agent.replication && agent.kind === "web"}
+      {#if agent.data && !hasState && !agent.replication && agent.kind === "web"}
         <p><a href={agentHref(name, { tab: "data" })}>Synchronous replication is off</a></p>
       {/if}
       {#if agent.tied_to}

@@ -67,7 +67,6 @@ export function draftOf(spec: AgentSpec): Draft {
     replicas: spec.replicas,
     class: spec.class,
     handoff: handoff.state,
-    checkpointMs: handoff.checkpoint_ms,
     redistribute: placement.redistribute,
     sharedFolders: placement.shared_folders ?? false,
     group: group?.name ?? "",

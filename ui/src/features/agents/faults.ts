@@ -34,7 +34,6 @@ export type Faults = Partial<
     | "morePorts"
     | "near"
     | "apart"
-    | "checkpoint"
     | "class"
     | "group"
     | "order"
@@ -109,7 +108,6 @@ export function faultsOf(draft: Draft): Faults {
     morePorts: draft.morePorts
       .map(({ number }) => (number === null ? undefined : outOfBounds(number, 1, 65_535)))
       .find(Boolean),
-    checkpoint: outOfBounds(draft.checkpointMs, 100, 3_600_000),
     class: draft.class === "exclusive" ? exclusiveFault(draft) : undefined,
     group: group === "" ? undefined : nameFault(group),
     order: outOfBounds(draft.groupOrder, 0, 4_294_967_295),

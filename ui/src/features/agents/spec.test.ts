@@ -177,7 +177,7 @@ test("relations, replicas and hand-off become the specification", () => {
   expect(toSpec(draft)).toMatchObject({
     placement: { strategy: "spread", spread_by: "room" },
     replicas: 3,
-    handoff: { state: true, checkpoint_ms: 1_000 },
+    handoff: { state: true },
     group: { name: "pipeline", strategy: "rest_for_one", order: 2 },
     depends_on: [
       { on: "db", loss: "stop" },
@@ -197,13 +197,11 @@ test("what the node would refuse is said beside the field", () => {
   const faults = faultsOf({
     ...emptyDraft("echo"),
     replicas: 300,
-    checkpointMs: 5,
     group: "Not A Name",
     dependsOn: "db echo",
   });
 
   expect(faults.replicas).toBe("A whole number from 1 to 256");
-  expect(faults.checkpoint).toBe("A whole number from 100 to 3,600,000");
   expect(faults.group).toMatch(/^Use a–z/);
   expect(faults.dependsOn).toBe("echo cannot wait for itself");
 });

@@ -101,7 +101,6 @@ export type Draft = {
   replicas: number;
   class: PartitionClass;
   handoff: boolean;
-  checkpointMs: number;
   redistribute: boolean;
   /** True if its folders and external volumes have the same files on all computers. */
   sharedFolders: boolean;
@@ -177,7 +176,6 @@ export function emptyDraft(template: Template): Draft {
     replicas: 1,
     class: "witnessed",
     handoff: false,
-    checkpointMs: 1_000,
     redistribute: false,
     sharedFolders: false,
     group: "",
@@ -248,7 +246,7 @@ export function toUnlinkedSpec(draft: Draft): SpecDraft {
     },
     replicas: draft.replicas,
     class: draft.class,
-    handoff: { state: handoff, checkpoint_ms: draft.checkpointMs },
+    handoff: { state: handoff },
     group:
       draft.group.trim() === ""
         ? null

@@ -46,4 +46,4 @@ export function rollbackSentence(
 
 /** States the effect of a rollback to `version` that also restores its data. */
 export const dataRollbackSentence = (name: string, { number }: SpecVersionView): string =>
-  `${name} returns to version ${number}, and to the data as that version left it. Everything saved since then is kept as a conflict on the Data tab.`;
+  `${name} returns to version ${number}, and to the data as that version left it. Everything saved since then is kept as a conflict among its snapshots.`;

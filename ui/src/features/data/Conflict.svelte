@@ -24,13 +24,16 @@
     nodeName: (id: string) => string;
     reason: string | null;
     onopen: () => void;
+    /** Exports the state of a snapshot, or else the current state. Undefined for a data folder. */
+    onexport?: ((snapshot?: SnapshotView) => void) | undefined;
   };
-  const { name, snapshot, newest, now, nodeName, reason, onopen }: Props = $props();
+  const { name, snapshot, newest, now, nodeName, reason, onopen, onexport }: Props = $props();
 
   /** Number of differences shown on the card. The dialog lists all. */
   const MAX_SHOWN_CHANGES = 5;
 
   const { id, since, taken } = $derived(snapshot);
+  const isState = $derived(onexport !== undefined);
   const isUnreplicated = $derived(snapshot.standing === "unreplicated");
   const isMinor = $derived(isUnreplicated || snapshot.standing === "last_seconds");
   const computer = $derived(nodeName(snapshot.node));
@@ -44,6 +47,11 @@
     const end = formatTime(taken, now);
     return since === null ? `until ${end}` : `between ${formatTime(since, now)} and ${end}`;
   });
+  const useSentence = $derived(
+    `Stops ${name}, and lets it continue with the ${isState ? "state" : "files"} that ${computer} ` +
+      `had at ${when}. That undoes every change made elsewhere in the meantime, even confirmed ` +
+      `writes. The current ${isState ? "state stays" : "files stay"} in the history.`,
+  );
   const title = $derived.by(() => {
     if (isUnreplicated) return `Unreplicated changes on ${computer}`;
     return isMinor ? `Last seconds of ${computer}` : `Conflict: changes set aside on ${computer}`;
@@ -54,7 +62,10 @@
   <p class="line">
     <StatusMark tone={isMinor ? "idle" : "warn"} label={isMinor ? "Notice" : "Undecided"} bare />
     <span>
-      {#if isUnreplicated}
+      {#if isUnreplicated && isState}
+        An automatic failover keeps every change that {name} has confirmed. You need this snapshot only
+        if you accepted a loss. It lacks everything that {name} has saved since the failover.
+      {:else if isUnreplicated}
         An automatic failover keeps every confirmed HTTP write. You need this snapshot only for
         other changes, such as those of a background job, or if you accepted a loss. It lacks
         everything that {name} has saved since the failover.
@@ -62,16 +73,24 @@
         {name} continues without the changes made on {computer}
         {span}. They are kept in this snapshot until you decide.
       {/if}
+      {#if isState}
+        Covey can't merge two states. Choose one, or export both, combine them yourself, and import
+        the result.
+      {/if}
     </span>
   </p>
-  {#if newest !== undefined && reason === null}
+  {#if newest !== undefined && reason === null && !isState}
     <ChangeTable {name} from={id} to={newest} most={MAX_SHOWN_CHANGES} />
   {/if}
   <div class="actions">
     <Button small {reason} onclick={onopen}>Open…</Button>
+    {#if onexport}
+      <Button small {reason} onclick={() => onexport(snapshot)}>Export this state…</Button>
+      <Button small {reason} onclick={() => onexport()}>Export the current state…</Button>
+    {/if}
     <Confirm
-      action="Use these files"
-      sentence="Stops {name}, and lets it continue with the files that {computer} had at {when}. That undoes every change made elsewhere in the meantime, even confirmed writes. The current files stay in the history."
+      action={isState ? "Use this state" : "Use these files"}
+      sentence={useSentence}
       {reason}
       line={commandLineOf("data.restore", name, shortSnapshot(id))}
       onconfirm={() => restore(name, id, when)}

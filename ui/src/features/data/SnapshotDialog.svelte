@@ -1,4 +1,7 @@
-<!-- @component One snapshot: its files and its differences to the newest, to restore or to download. -->
+<!--
+  @component
+  One snapshot, to restore or to download: its state, or its files and differences to the newest.
+-->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -15,6 +18,7 @@
   import ChangeTable from "./ChangeTable.svelte";
   import FileTable from "./FileTable.svelte";
   import RestoreFile from "./RestoreFile.svelte";
+  import StateText from "./StateText.svelte";
 
   type Props = {
     name: string;
@@ -27,6 +31,8 @@
     reason: string | null;
     /** The current files cannot be saved, so a restore discards their latest changes. */
     snapshotsFail: boolean;
+    /** The snapshot holds a state, which is restored and exported only as a whole. */
+    isState: boolean;
     /** Receives the path to download; empty: all files. */
     ondownload: (path: string) => void;
     onclose: () => void;
@@ -39,6 +45,7 @@
     nodeName,
     reason,
     snapshotsFail,
+    isState,
     ondownload,
     onclose,
   }: Props = $props();
@@ -50,12 +57,12 @@
   const historyNote = $derived(
     snapshotsFail
       ? "Snapshots fail, so the changes since the last one are lost for good."
-      : "The current files stay in the history.",
+      : `The current ${isState ? "state stays" : "files stay"} in the history.`,
   );
 
   const id = $derived(snapshot.id);
-  /** Snapshot to compare with; undefined if this one is the newest. */
-  const compareTo = $derived(newest === id ? undefined : newest);
+  /** Snapshot to compare with; undefined for the newest, and for a state. */
+  const compareTo = $derived(newest === id || isState ? undefined : newest);
   const when = $derived(formatTime(snapshot.taken, now));
   const line = $derived(
     commandLineOf("data.restore", name, shortSnapshot(id)) +
@@ -76,14 +83,16 @@
 <Modal title="Snapshot of {when}" wide {onclose}>
   <div class="parts">
     <p class="quiet">
-      Taken on {nodeName(snapshot.node)}: {describeSize(snapshot)}.
+      Taken on {nodeName(snapshot.node)}{isState ? "" : `: ${describeSize(snapshot)}`}.
     </p>
     {#if compareTo !== undefined}
       <div>
         <Segments label="Show" options={PARTS} value={part} onchange={(next) => (part = next)} />
       </div>
     {/if}
-    {#if part === "changes" && compareTo !== undefined}
+    {#if isState}
+      <StateText {name} snapshot={id} />
+    {:else if part === "changes" && compareTo !== undefined}
       <ChangeTable {name} from={id} to={compareTo} isEarlier={snapshot.standing === "earlier"}>
         {#snippet actions({ path, kind })}
           {#if kind !== "added"}{@render restorePath(path)}{/if}
@@ -115,15 +124,17 @@
         Discard…
       </Confirm>
     {/if}
-    <Button small onclick={() => ondownload("")}>Download all…</Button>
+    <Button small onclick={() => ondownload("")}>{isState ? "Export…" : "Download all…"}</Button>
     <Confirm
-      action="Restore all files"
-      sentence="Stops {name}, replaces all its files with the snapshot of {when}, and starts it again if it ran. {historyNote}"
+      action={isState ? "Restore this state" : "Restore all files"}
+      sentence="Stops {name}, replaces {isState
+        ? 'its state'
+        : 'all its files'} with the snapshot of {when}, and starts it again if it ran. {historyNote}"
       {reason}
       {line}
       onconfirm={() => restoreAndClose()}
     >
-      Restore all…
+      {isState ? "Restore…" : "Restore all…"}
     </Confirm>
   {/snippet}
 </Modal>

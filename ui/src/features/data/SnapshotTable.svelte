@@ -13,9 +13,11 @@
     nodeName: (id: string) => string;
     /** Reason why the files cannot be read. */
     reason: string | null;
+    /** The snapshots hold a state, whose files mean nothing to a person. */
+    isState?: boolean;
     onopen: (snapshot: SnapshotView) => void;
   };
-  const { snapshots, now, nodeName, reason, onopen }: Props = $props();
+  const { snapshots, now, nodeName, reason, isState = false, onopen }: Props = $props();
 </script>
 
 <Table label="Snapshots">
@@ -23,7 +25,7 @@
     <tr>
       <th scope="col">Time</th>
       <th scope="col" class="wide roomy">Note</th>
-      <th scope="col" class="number narrow roomy">Files</th>
+      {#if !isState}<th scope="col" class="number narrow roomy">Files</th>{/if}
       <th scope="col" class="number size">Size</th>
       <th scope="col" class="wide spare computers">Computers</th>
       <th scope="col" class="actions"><span class="unseen">Actions</span></th>
@@ -40,7 +42,7 @@
           {#if label !== ""}<b>{label}</b>{/if}
           <span class="quiet">{cause}</span>
         </td>
-        <td class="number roomy">{count(files)}</td>
+        {#if !isState}<td class="number roomy">{count(files)}</td>{/if}
         <td class="number">{bytes(size)}</td>
         <td class="spare computers" title={nodes}>{nodes}</td>
         <td class="number">

@@ -11,7 +11,7 @@
   import { commandLineOf, shellQuote } from "$lib/format/shell";
   import type { DataHistory, SnapshotView } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
-  import { download, followHistory, putFolder } from "$lib/state/data";
+  import { download, followHistory, putFolder, putState } from "$lib/state/data";
   import { pathLabel } from "$lib/state/dataPaths";
 
   import Conflict from "./Conflict.svelte";
@@ -19,6 +19,7 @@
   import FolderDialog from "./FolderDialog.svelte";
   import SnapshotDialog from "./SnapshotDialog.svelte";
   import SnapshotTable from "./SnapshotTable.svelte";
+  import StateText from "./StateText.svelte";
   import Waiting from "./Waiting.svelte";
 
   type Props = {
@@ -40,14 +41,18 @@
   type Dialog =
     | { kind: "put" | "deleted" }
     | { kind: "snapshot"; snapshot: SnapshotView }
-    | { kind: "download"; snapshot: SnapshotView; path: string };
+    | { kind: "download"; snapshot: SnapshotView; path: string }
+    | { kind: "export"; snapshot?: SnapshotView };
 
   let response = $state.raw<Result<DataHistory>>();
   let dialog = $state.raw<Dialog>();
 
   const history = $derived(response?.ok ? response.value : undefined);
   const snapshots = $derived(history?.snapshots ?? []);
+  const isState = $derived(history?.holds_state ?? false);
   const newest = $derived(snapshots.find(({ standing }) => standing === "newest")?.id);
+  /** Latest snapshot that is more than a change while running. A restore or an import adds one. */
+  const lastEvent = $derived(snapshots.find(({ cause }) => cause !== "")?.id ?? "");
   const conflicts = $derived(
     snapshots.filter((snapshot) =>
       shows === "decisions" ? snapshot.standing === "conflict" : isConflict(snapshot),
@@ -57,30 +62,50 @@
     reason ??
       (history?.has_agent
         ? null
-        : `First start an agent named ${name}, and let it keep its files.`),
+        : `First start an agent named ${name}, and let it keep its ${isState ? "state" : "files"}.`),
   );
 
   $effect(() => followHistory(name, (result) => (response = result)));
 
   const open = (snapshot: SnapshotView) => (dialog = { kind: "snapshot", snapshot });
+  /** Opens the export of a snapshot's state; by default of the current state. */
+  const openExport = (snapshot?: SnapshotView) =>
+    (dialog = { kind: "export", ...(snapshot && { snapshot }) });
   const onclose = () => (dialog = undefined);
 </script>
 
 {#if history?.wait}<Waiting {name} wait={history.wait} {now} {nodeName} {reason} />{/if}
 {#each conflicts as snapshot (snapshot.id)}
-  <Conflict {name} {snapshot} {newest} {now} {nodeName} {reason} onopen={() => open(snapshot)} />
+  <Conflict
+    {name}
+    {snapshot}
+    {newest}
+    {now}
+    {nodeName}
+    {reason}
+    onopen={() => open(snapshot)}
+    onexport={isState ? openExport : undefined}
+  />
 {/each}
+
+{#if shows === "all" && isState && reason === null}
+  <Section title={history?.has_agent ? "Current state" : "Last state"} card>
+    {#key `${name} ${lastEvent}`}
+      <StateText {name}><Button small onclick={() => openExport()}>Export…</Button></StateText>
+    {/key}
+  </Section>
+{/if}
 
 {#if shows === "all" || (shows === "kept" && snapshots.length > 0)}
   <Section title="Snapshots" card>
     {#snippet tools()}
       {#if history?.has_agent}
         <Button small {reason} onclick={() => (dialog = { kind: "put" })}>
-          Replace from a folder…
+          {isState ? "Import a state…" : "Replace from a folder…"}
         </Button>
       {/if}
       <Help about="snapshots">
-        <p>A snapshot is a copy of the agent's files at one moment.</p>
+        <p>A snapshot is a copy of the agent's {isState ? "state" : "files"} at one moment.</p>
         <p>Covey keeps fewer snapshots as they get older.</p>
         <p>Set up a backup too, in case you lose all your computers.</p>
       </Help>
@@ -88,7 +113,10 @@
     {#if history?.risk}
       <p class="risk"><StatusMark tone="warn" label="At risk" bare /><span>{history.risk}</span></p>
     {/if}
-    {#if snapshots.length > 0}
+    {#if snapshots.length > 0 && isState}
+      <p class="quiet">To go back to an earlier state, open its snapshot.</p>
+      <SnapshotTable {snapshots} {now} {nodeName} {reason} isState onopen={open} />
+    {:else if snapshots.length > 0}
       <p class="quiet">
         {#if newest !== undefined}<Button
             small
@@ -123,7 +151,25 @@
     {nodeName}
     reason={changeReason}
     snapshotsFail={history?.snapshots_fail ?? false}
-    ondownload={(path) => (dialog = { kind: "download", snapshot, path })}
+    {isState}
+    ondownload={(path) =>
+      isState ? openExport(snapshot) : (dialog = { kind: "download", snapshot, path })}
+    {onclose}
+  />
+{:else if dialog?.kind === "export"}
+  {const { snapshot } = $derived(dialog)}
+  {const id = $derived(snapshot ? shortSnapshot(snapshot.id) : "newest")}
+  {const subject = $derived(
+    snapshot ? `the state as of ${snapshotTime(snapshot.taken, now)}` : "the current state",
+  )}
+  <FolderDialog
+    title="Export the state"
+    sentence="Saves {subject} as state.json in a new or empty folder. {name} is not changed."
+    action="Export"
+    {computer}
+    first="~/Downloads/{name}-{shortSnapshot(snapshot?.id ?? newest ?? id)}"
+    line={(folder) => commandLineOf("data.get", name, id, folder)}
+    onsubmit={(folder) => download(name, snapshot?.id ?? id, "", folder)}
     {onclose}
   />
 {:else if dialog?.kind === "download"}
@@ -146,6 +192,16 @@
   />
 {:else if dialog?.kind === "deleted"}
   <DeletedFiles {name} {snapshots} {now} reason={changeReason} {onclose} />
+{:else if dialog?.kind === "put" && isState}
+  <FolderDialog
+    title="Import a state into {name}"
+    sentence="Stops {name}, replaces its state with the file state.json in this folder, and starts it again if it ran. The current state stays in the history."
+    action="Replace the state"
+    {computer}
+    line={(folder) => commandLineOf("data.put", name, folder)}
+    onsubmit={(folder) => putState(name, folder)}
+    {onclose}
+  />
 {:else if dialog?.kind === "put"}
   <FolderDialog
     title="Put a folder into {name}"

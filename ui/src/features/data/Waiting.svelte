@@ -22,7 +22,7 @@
   const primary = $derived(nodeName(wait.primary));
   const { label, loss } = $derived.by(() => {
     if (wait.offer === null)
-      return { label: "Start without any files", loss: "starts without its data" };
+      return { label: "Start without any data", loss: "starts without its data" };
     const when = snapshotTime(wait.offer.taken, now);
     return {
       label: `Start on ${nodeName(wait.offer.node)} from the snapshot of ${when}`,

@@ -102,7 +102,7 @@
         {/if}
       </section>
       <section>
-        <h3>Data folders</h3>
+        <h3>Data and state</h3>
         <p class="quiet">{describeCopies(held.data)}</p>
       </section>
       <section>

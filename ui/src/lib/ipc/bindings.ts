@@ -613,18 +613,25 @@ mcp?: McpOptions | null,
 probes?: Array<string>, };
 
 /**
- * Exported state of an agent, as text for people.
+ * State of an agent as JSON text, in which numbers keep their digits.
  */
 export type AgentStateText = { 
 /**
+ * Snapshot that has this state.
+ */
+snapshot: SnapshotView, 
+/**
  * Size of the state in bytes.
  */
-size: number, 
+size: number, text: string, 
 /**
- * Indented JSON, at most [`Self::MAX_TEXT`] bytes; `None` for a state above
- * [`Self::MAX_STATE`].
+ * `true` if `text` is only the beginning.
  */
-text: string | null, };
+is_cut: boolean, 
+/**
+ * Sentence that says why the current state may be later than this one.
+ */
+warning: string | null, };
 
 /**
  * Recent traffic of a service. Figures that do not apply to its kind are absent.
@@ -753,6 +760,10 @@ data?: DataView,
  * State of synchronous replication; `None` if it is switched off.
  */
 replication?: SyncReplicationView, 
+/**
+ * `true` if it continues without asking, whatever was chosen for its computer.
+ */
+unattended?: boolean, 
 /**
  * Folders and volumes that the agent may write to, but that no snapshot includes.
  */
@@ -950,7 +961,11 @@ reasons: Array<string>, } | { "code": "not_running", name: string, } | { "code":
 /**
  * Node that received the call.
  */
-node: string, } | { "code": "message_too_large" } | { "code": "answer_too_large" } | { "code": "output_masked" } | { "code": "name_taken", name: string, owner: string, } | { "code": "not_registered", name: string, } | { "code": "revision_conflict", name: string, 
+node: string, 
+/**
+ * `true` if the call saved a change but no answer, so that its key never runs again.
+ */
+unfinished?: boolean, } | { "code": "message_too_large" } | { "code": "answer_too_large" } | { "code": "output_masked" } | { "code": "name_taken", name: string, owner: string, } | { "code": "not_registered", name: string, } | { "code": "revision_conflict", name: string, 
 /**
  * Current revision.
  */
@@ -974,7 +989,15 @@ max: number, } | { "code": "unknown_node", node: string, } | { "code": "unreacha
 /**
  * Node, or part of this node.
  */
-target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_network" } | { "code": "shared_network" } | { "code": "hand_over_incomplete", agents: Array<string>, } | { "code": "no_open_problem" } | { "code": "too_many_points", points: number, 
+target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, 
+/**
+ * Rejected value, or its beginning.
+ */
+value: string, 
+/**
+ * Valid values, such as `from 1 to 100`.
+ */
+limit?: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_network" } | { "code": "shared_network" } | { "code": "hand_over_incomplete", agents: Array<string>, } | { "code": "no_open_problem" } | { "code": "too_many_points", points: number, 
 /**
  * Maximum number of values.
  */
@@ -1958,7 +1981,11 @@ session?: string,
 /**
  * Sends notifications, which have no reply; default `false`.
  */
-notice?: boolean, };
+notice?: boolean, 
+/**
+ * Idempotency key of the message to each agent, as in `agent.call`.
+ */
+key?: string, };
 
 /**
  * Calendar period in UTC after which a budget is full again.
@@ -1991,6 +2018,11 @@ session?: string,
  * minutes, so that a retry does not repeat the call.
  */
 key?: string, 
+/**
+ * Repeats the call under the same key, until its timeout, if the agent exits or its computer
+ * is lost. Without `key`, the node makes one.
+ */
+retry?: boolean, 
 /**
  * W3C trace context. By default, an agent continues the trace of the call that it is handling.
  */
@@ -2609,6 +2641,15 @@ cpu_percent: number | null,
 memory_bytes: number | null, };
 
 /**
+ * Starts several agents that are waiting for unreachable data, each from its best snapshot.
+ */
+export type ContinueAnyway = { 
+/**
+ * Names of the agents. Those that no longer wait are skipped.
+ */
+names: Array<string>, };
+
+/**
  * Error of a coordination command; nothing changed. For replicated state, every node returns the
  * same error.
  */
@@ -2882,9 +2923,13 @@ synchronous: boolean, };
  */
 export type DataHistory = { name: string, 
 /**
- * `true` if an agent of this name exists, and has a data folder.
+ * `true` if an agent of this name exists, and has a data folder or a state.
  */
 has_agent: boolean, 
+/**
+ * `true` if the data is a state. For a removed agent, only its full history tells.
+ */
+holds_state?: boolean, 
 /**
  * Snapshots: first the newest, then the others by descending time.
  */
@@ -4265,13 +4310,18 @@ export type GetAgentSpec = {
 name: string, };
 
 /**
- * Reads the exported state of an agent.
+ * Reads the state of an agent, also of a removed one.
  */
-export type GetAgentState = { 
+export type GetAgentState = { name: string, 
 /**
- * Name of the agent.
+ * The first digits of an id, a time or an age; default: the current state.
  */
-name: string, };
+snapshot?: string, 
+/**
+ * `true` returns the whole text as it was saved. By default, the text is a preview: indented,
+ * without the values that may be secrets, and at most 64 KiB.
+ */
+whole?: boolean, };
 
 /**
  * Reads an archive.
@@ -4773,19 +4823,14 @@ gates: Array<GateView>,
 rates: Array<RateView>, };
 
 /**
- * State transfer of an agent that moves.
+ * State that an agent passes on to its next instance.
  */
 export type Handoff = { 
 /**
- * `true` if the agent can export its state and start from an export. Otherwise only a user or
- * a leaving node moves the agent, which then starts without its state.
+ * `true` if Covey saves the agent's state before its answers leave, and restores it at each
+ * start. Otherwise only a user or a leaving node moves the agent, which then starts afresh.
  */
-state: boolean, 
-/**
- * Interval at which the state is copied to a second node if it has changed, in milliseconds.
- * After a crash, the agent resumes from the latest copy.
- */
-checkpoint_ms: number, };
+state: boolean, };
 
 /**
  * Health check of a port: a connection, or a request to a path.
@@ -5061,7 +5106,7 @@ export type ImportStep = { name: string, subject: ImportSubject, action: ImportA
  */
 changes: Array<FieldChange>, 
 /**
- * `true` if the existing agent has a data folder.
+ * `true` if the existing agent has a data folder or a state.
  */
 has_data: boolean, 
 /**
@@ -7403,6 +7448,10 @@ away?: boolean,
  */
 managed?: boolean, 
 /**
+ * `true` if its agents continue without asking, even if the last changes may be missing.
+ */
+unattended?: boolean, 
+/**
  * CPU temperature in degrees Celsius; `None` if not measured.
  */
 temperature_c?: number, 
@@ -8826,7 +8875,11 @@ timeout_ms?: number,
 /**
  * Name under which the message is counted for rate limits; default `operator`.
  */
-session?: string, };
+session?: string, 
+/**
+ * Idempotency key of the message to each subscriber, as in `agent.call`.
+ */
+key?: string, };
 
 /**
  * Delivery of a published message.
@@ -8882,7 +8935,7 @@ snapshot: string,
 path: string, };
 
 /**
- * Replaces the files of an agent by a copy of a folder.
+ * Replaces the files of an agent by a copy of a folder, or its state by that in a JSON file.
  */
 export type PutData = { name: string, 
 /**
@@ -9431,7 +9484,7 @@ export type RemedyAction = { "command": "open", "arguments": { place: string, } 
 /**
  * `true` moves all stacks of its home computer.
  */
-group?: boolean, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } } | { "command": "data.restore", "arguments": { name: string, snapshot: string, discard_unsaved: boolean, } } | { "command": "node.cordon", "arguments": { node: string, on: boolean, } };
+group?: boolean, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } } | { "command": "data.restore", "arguments": { name: string, snapshot: string, discard_unsaved: boolean, } } | { "command": "node.cordon", "arguments": { node: string, on: boolean, } } | { "command": "data.continue", "arguments": { names: Array<string>, } };
 
 /**
  * Error with which an agent answered a call, as in JSON-RPC 2.0.
@@ -10980,6 +11033,15 @@ folder?: string,
 lost?: boolean, };
 
 /**
+ * Lets agents continue without asking, even if the last changes may be missing.
+ */
+export type SetUnattended = { target: UnattendedTarget, 
+/**
+ * `false` lets them wait again.
+ */
+on: boolean, };
+
+/**
  * Tests a target, creates a repository there or continues an existing one, and starts the first
  * backup.
  */
@@ -11325,7 +11387,7 @@ latest: string | null, } | { "kind": "part_of_database", path: string,
 /**
  * Folder of the database; empty for the data folder itself.
  */
-folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, };
+folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "no_state", name: string, } | { "kind": "part_of_state", name: string, } | { "kind": "invalid_state", path: string, reason: string, } | { "kind": "no_undo", name: string, reason: string, };
 
 /**
  * Move of the snapshots to another disk.
@@ -12624,6 +12686,16 @@ key?: string, };
 export type TurnOffBackup = Record<symbol, never>;
 
 /**
+ * Agents for which a person makes the choice.
+ */
+export type UnattendedTarget = { "agent": string } | { "node": string };
+
+/**
+ * Brings back an agent that was removed on this computer, with its state or its files.
+ */
+export type UndoRemoval = { name: string, };
+
+/**
  * Rollback that undoes an update of images.
  */
 export type UndoView = { 
@@ -13203,6 +13275,7 @@ export type Commands = {
   "agent.restart": { args: RestartAgent; reply: null };
   "agent.move": { args: MoveAgent; reply: null };
   "agent.remove": { args: RemoveAgent; reply: null };
+  "agent.undo_remove": { args: UndoRemoval; reply: null };
   "agent.call": { args: CallAgent; reply: CallAnswer };
   "agent.notify": { args: NotifyAgent; reply: Notified };
   "agent.broadcast": { args: Broadcast; reply: Array<TargetOutcome> };
@@ -13237,6 +13310,8 @@ export type Commands = {
   "data.send": { args: SendEdits; reply: EditedFiles };
   "data.discard": { args: DiscardData; reply: null };
   "data.accept_loss": { args: AcceptDataLoss; reply: DataWaitView };
+  "data.continue": { args: ContinueAnyway; reply: Array<string> };
+  "data.set_unattended": { args: SetUnattended; reply: null };
   "data.start": { args: StartWithData; reply: null };
   "data.mounts": { args: ListMounts; reply: Array<MountView> };
   "data.disk": { args: GetSnapshotDisk; reply: SnapshotDiskView };
@@ -13547,6 +13622,7 @@ export const COMMANDS = [
   {"description":"Restart an agent, or start one that stopped or failed.","keywords":["again","reset","resume"],"name":"agent.restart","role":"operator","tier":"t1","title":"Restart an agent"},
   {"description":"Pin an agent to a computer, or place it automatically.","keywords":["migrate","place","pin","relocate"],"name":"agent.move","role":"operator","tier":"t1","title":"Move an agent"},
   {"description":"Stop an agent and delete its specification.","keywords":["delete","retire","rm"],"name":"agent.remove","role":"operator","tier":"t1","title":"Remove an agent"},
+  {"description":"Bring back an agent that was removed on this computer, with its state or files.","keywords":["undelete","restore","rm"],"name":"agent.undo_remove","role":"operator","tier":"t0","title":"Undo the removal of an agent"},
   {"description":"Send an agent a message and wait for its answer.","keywords":["message","send","request","test"],"name":"agent.call","role":"worker","tier":"t0","title":"Call an agent"},
   {"description":"Send an agent a message without an answer.","keywords":["message","send","cast","fire and forget"],"name":"agent.notify","role":"worker","tier":"t0","title":"Notify an agent"},
   {"description":"Send one message to many agents, selected by name or by what they offer, and list each outcome.","keywords":["broadcast","multicast","fan out"],"name":"agent.broadcast","role":"worker","tier":"t0","title":"Call many agents"},
@@ -13563,7 +13639,7 @@ export const COMMANDS = [
   {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
   {"description":"Return the icon that the web page of an agent names.","keywords":["favicon","logo"],"name":"agent.icon","role":"observer","tier":"read","title":"Show an app's icon"},
   {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
-  {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
+  {"description":"Show the current state of an agent, or the state in one of its snapshots.","keywords":["inspect","memory","snapshot","export"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
   {"description":"Open a terminal, or run a command, with the folder and the variables of a running agent.","keywords":["shell","console","ssh","terminal"],"name":"exec.open","role":"operator","tier":"t0","title":"Run a command in an agent"},
   {"description":"Send input to a command in an agent, or resize its terminal.","keywords":["stdin","type"],"name":"exec.write","role":"operator","tier":"t0","title":"Send input to a command"},
@@ -13581,6 +13657,8 @@ export const COMMANDS = [
   {"description":"Restart a stack with the files that were edited in its original folders.","keywords":["stack","config","conflict"],"name":"data.send","role":"operator","tier":"t1","title":"Send edited files"},
   {"description":"Delete the other side of a conflict, or the data of a removed agent.","keywords":["data","conflict","space"],"name":"data.discard","role":"operator","tier":"t1","title":"Discard a snapshot"},
   {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"operator","tier":"t1","title":"Start an agent without its newest data"},
+  {"description":"Start several waiting agents from their best reachable snapshots, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.continue","role":"operator","tier":"t1","title":"Continue anyway"},
+  {"description":"Let an agent, or the agents of a computer, continue even if the last changes may be missing.","keywords":["unattended","waiting","failover"],"name":"data.set_unattended","role":"operator","tier":"t1","title":"Continue without asking"},
   {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
   {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"operator","tier":"read","title":"Show a stack's mounts"},
   {"description":"Show where this computer keeps its snapshots, and how much space is free there.","keywords":["space","storage","folder"],"name":"data.disk","role":"operator","tier":"read","title":"Show the disk for snapshots"},

@@ -27,6 +27,7 @@ const LONG_COMMAND_TIMEOUT_MS = 3_600_000 + COMMAND_TIMEOUT_MS;
 /** Reads that wait for an event, or that go through many files. */
 const LONG_READS: readonly CommandName[] = [
   "agent.result",
+  "agent.state",
   "backup.agents",
   "backup.files",
   "backup.open",

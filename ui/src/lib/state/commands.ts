@@ -4,7 +4,6 @@ import { untrack } from "svelte";
 
 import { CommandFault } from "$lib/ipc/backend";
 import {
-  type AgentSpec,
   COMMANDS,
   type LockKey,
   type Metric,
@@ -166,6 +165,8 @@ export async function applyRemedy(label: string, action: RemedyAction): Promise<
   else if (action.command === "schedule.run") await runSchedule(action.arguments.name);
   else if (action.command === "agent.decide")
     await runCommand(DECISIONS[action.arguments.decision], "agent.decide", action.arguments);
+  else if (action.command === "data.continue")
+    await runCommand("Continuing without the missing computer", "data.continue", action.arguments);
   else await runCommand(operationOf(action) ?? `${label}: done`, action.command, action.arguments);
 }
 
@@ -190,20 +191,14 @@ export const resumeAgent = (name: string): Promise<boolean> =>
 export const restartAgent = (name: string) =>
   runCommand(restarting(name), "agent.restart", { name });
 
-/** Removes an agent; the undo starts it again from its specification, without its state. */
-export async function removeAgent(name: string): Promise<boolean> {
-  const [specResult, pin] = [await readAgentSpec(name), pinOf(name)];
-  const undoWith = (spec: AgentSpec) => () =>
-    runCommand(starting(name), "agent.start", { spec, ...(pin ? { pin } : {}) });
-
+export function removeAgent(name: string): Promise<boolean> {
   abandon(name);
-  return runCommand(
-    `${name} removed`,
-    "agent.remove",
-    { name },
-    specResult.ok ? undoWith(specResult.value) : undefined,
-  );
+  return runCommand(`${name} removed`, "agent.remove", { name }, () => undoRemoval(name));
 }
+
+/** Brings back a removed agent with its state or its files. */
+export const undoRemoval = (name: string) =>
+  runCommand(`${name} is back`, "agent.undo_remove", { name });
 
 /** Returns the preferred computer of an agent or of all its replicas; undefined if they differ. */
 export function pinOf(name: string): string | null | undefined {
@@ -243,7 +238,6 @@ export const readAgentSeries = (agent: string, metrics: readonly Metric[], spanS
   tryCommand("metrics.get", { subject: { agent }, metrics: [...metrics], span_s: spanS });
 export const readAgentServices = (name: string) => tryCommand("agent.services", { name });
 export const readAgentTools = (name: string) => tryCommand("agent.tools", { name });
-export const readAgentState = (name: string) => tryCommand("agent.state", { name });
 /** Starts an agent; with `folder`, its data begins as a copy of that folder of this computer. */
 export function startAgent(spec: SpecDraft, pin: string | null, replace: boolean, folder = "") {
   const agent = { spec, ...(pin === null ? {} : { pin }) };

@@ -1,9 +1,10 @@
-// Queries and actions for the snapshots of agents' data folders.
+// Queries and actions for the snapshots of agents' data folders and states.
 
 import type {
   DataHistory,
   LeftoverView,
   ListLeftovers,
+  UnattendedTarget,
   UnprotectedLocation,
 } from "$lib/ipc/bindings";
 import { pluralize } from "$lib/format/number";
@@ -31,6 +32,10 @@ export const readFiles = (name: string, snapshot: string, path: string) =>
   tryCommand("data.files", { name, snapshot, path });
 export const readChanges = (name: string, from: string, to: string) =>
   tryCommand("data.diff", { name, from, to });
+
+/** Reads a preview of the state in a snapshot; by default of the current state. */
+export const readState = (name: string, snapshot?: string) =>
+  tryCommand("agent.state", { name, ...(snapshot === undefined ? {} : { snapshot }) });
 
 /** Restores a snapshot, or one path of it. `timeText` is the snapshot's time for the notice. */
 export function restore(name: string, snapshot: string, timeText: string, path?: string) {
@@ -60,6 +65,14 @@ export const sendEdits = (name: string) =>
 export const acceptLoss = (name: string) =>
   runCommand(starting(name), "data.accept_loss", { name });
 
+export const setUnattended = (target: UnattendedTarget, on: boolean): Promise<boolean> =>
+  runCommand(
+    `Turned ${on ? "on" : "off"} continuing without asking`,
+    "data.set_unattended",
+    { target, on },
+    () => setUnattended(target, !on),
+  );
+
 /**
  * Shows a notice and returns null on success. Returns the error message for the dialog otherwise.
  */
@@ -85,6 +98,9 @@ export const putFolder = async (name: string, folder: string) =>
     await tryCommand("data.put", { name, folder }),
     ({ files }) => `${pluralize(files, "file")} put into ${name}`,
   );
+
+export const putState = async (name: string, folder: string) =>
+  reportResult(await tryCommand("data.put", { name, folder }), () => `${name} has that state now`);
 
 const without = (places: UnprotectedLocation[]) =>
   places.length === 0 ? "" : `, without ${places.map(({ name }) => name).join(", ")}`;
