@@ -53,9 +53,20 @@ check_configuration() {
     done
 }
 
+# Compares the answer of an agent with a state, which may be waiting for the other computer.
+# Usage: answers VALUE AGENT METHOD [PARAMETERS]
+answers() {
+    covey data accept-loss "$2" || true
+    expect /value "$1" agent call "${@:2}" --timeout 3s
+}
+
 # Checks a node that has started with the data folder. May be repeated.
 check_folder() {
-    await expect /value 4 agent call tally get
+    await answers 4 tally get
+    await answers 3 stock add '{"item": "tea"}'
+    await shows rice sh -c 'rm -rf pantry; covey data get pantry newest pantry; cat pantry/*'
+    covey restart pantry --wait 0s
+    await answers 5 pantry add '{"item": "rice"}'
     await expect /found/value '"yes"' coordination variable get joined
     check_configuration
 
@@ -113,6 +124,7 @@ check_backup() {
 
     covey backup start --yes
     check_configuration
+    await expect /value 3 agent call stock add '{"item": "tea"}'
     await rm "$COVEY_HOME/data/notes/files/token"
     covey restart notes
     await shows 0123456789 cat "$COVEY_HOME/data/notes/files/token"

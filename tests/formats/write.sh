@@ -1,6 +1,7 @@
 #!/bin/bash
 # Writes the fixture of a version: a data folder and a backup with data of every kind.
-# Usage, as root: tests/formats/write.sh [PROGRAM]
+# Usage, as root: tests/formats/write.sh [PROGRAM [NAME]]
+# NAME is that of the fixture's folder, and by default the program's version.
 # Needs Docker, Compose and a C compiler. The nodes and the engine get namespaces of their own.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
@@ -9,7 +10,7 @@ root=/tmp/covey-formats
 
 if [ $$ != 1 ]; then
     program=$(realpath "${1:-$here/../../target/debug/covey}")
-    version=$("$program" --version | cut -d ' ' -f 2)
+    version=${2:-$("$program" --version | cut -d ' ' -f 2)}
     if [ -n "$(git -C "$here" tag --list "v$version")" ]; then
         echo "$version is released, so its fixture is final: raise the version first" >&2
         exit 1
@@ -150,6 +151,30 @@ covey event append shop.order.paid '{"total":12}' --correlation order-7
 here_only=(--on ben --class any-partition)
 covey start tally "${here_only[@]}" --builtin counter --cap count --keep-state
 covey start jury "${here_only[@]}" --builtin delegate
+cat >shelf.py <<'PROGRAM'
+from dataclasses import dataclass, field
+import covey
+
+@dataclass
+class Shelf:
+    items: dict[str, int] = field(default_factory=dict)
+
+agent = covey.Agent()
+state = agent.state(Shelf)
+
+@agent.method
+def add(item: str, count: int = 0) -> int:
+    with state as shelf:
+        shelf.items[item] = shelf.items.get(item, 0) + count
+        return shelf.items[item]
+
+agent.run()
+PROGRAM
+covey start stock --on ben --messages --keep-state -- python3 shelf.py
+covey agent call stock add '{"item": "tea", "count": 3}'
+covey start pantry "${here_only[@]}" --messages --keep-state -- python3 shelf.py
+covey agent call pantry add '{"item": "rice", "count": 5}'
+covey stop pantry
 mkdir -p notes/empty
 echo milk >notes/todo.txt
 seq 12000 >notes/numbers.txt
