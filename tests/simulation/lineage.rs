@@ -323,9 +323,6 @@ fn earlier_version_never_starts_on_newer_data_if_its_computer_returns_only_brief
 
         let successor = (0..3).find(|index| *index != primary && runs(&world, *index, "second"));
         let successor = successor.unwrap();
-
-        // The restored files must not get through in that moment.
-        world.slow_copies = Some(Duration::from_secs(1));
         world.plug(primary);
         let knows_rollback = |world: &World| {
             let node = world.node(successor).unwrap();

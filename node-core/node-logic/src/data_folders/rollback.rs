@@ -71,7 +71,36 @@ pub(super) fn cancel_if_lost(
         return true;
     }
 
+    if has_passed_elsewhere(name, &update, start, view) {
+        fail_after_pass(name, &update, out);
+        return true;
+    }
+
     false
+}
+
+/// Returns `true` if a rollback has passed its trial on other files than those of `start`, and the
+/// news of that has overtaken the outcome of the replacement.
+fn has_passed_elsewhere(
+    name: &Name,
+    update: &Update<'_>,
+    start: &DataStart,
+    view: LocalView<'_>,
+) -> bool {
+    let Some((_, ReplacementRecord::Ordered(order))) = replacement_of(view.gossip, name) else {
+        return false;
+    };
+
+    let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()));
+    let has_passed =
+        update.has_passed(name) && pass.is_some_and(|pass| pass.node == order.executor);
+    let may_fall_back = update.failure().is_none() && update.fallback().is_some();
+    let has_other_files = start
+        .snapshot
+        .as_ref()
+        .is_some_and(|head| head.node != order.executor);
+
+    order.replacement.fork.is_some() && has_passed && may_fall_back && has_other_files
 }
 
 /// Fails a rollback whose files stay out of reach while the newer version still runs here.
