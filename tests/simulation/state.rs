@@ -15,7 +15,10 @@ use covey_simulator::{saved, world::Gateway};
 use covey_types::agent::{AgentSpec, PartitionClass};
 
 use self::callers::{Callers, spec};
-use crate::harness::{each_seed, machine_of, start_agent};
+use crate::{
+    harness::{each_seed, machine_of, start_agent},
+    synchronous::service::Service,
+};
 
 const NOBODY: [usize; 0] = [];
 const SERVER: usize = 0;
@@ -296,6 +299,21 @@ fn agent_waits_again_once_the_choice_is_withdrawn() {
     assert!(!callers.answers_within(180));
     set_unattended(&mut callers, true);
     assert!(callers.answers_within(5));
+}
+
+#[test]
+fn choice_for_a_computer_also_covers_its_data_folders() {
+    let mut service = Service::start(0, false);
+    let primary = machine_of(&service.world, &service.name);
+    let target = UnattendedTarget::Node(service.world.id(primary));
+    service.execute(primary, Command::SetUnattended { target, on: true });
+    service.write_for(1);
+
+    (0..2).for_each(|machine| service.world.power_off(machine));
+    service.world.boot(1 - primary);
+
+    assert!(!service.answers_within(50));
+    assert!(service.answers_within(40));
 }
 
 fn set_unattended(callers: &mut Callers, on: bool) {
