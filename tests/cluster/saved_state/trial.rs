@@ -125,8 +125,15 @@ impl Trial {
         for (agent, audit) in AGENTS.iter().zip(self.audits()) {
             assert_eq!(audit, Audit::default(), "{agent}, after {fault:?}");
         }
+
+        // A change that reached only the old primary's disk was never answered. It is set aside,
+        // with a notice that asks for nothing.
         for node in &self.cluster.nodes {
-            node.await_no_problem(ProblemKind::DataConflict);
+            node.await_status("no conflict needs a decision", |status| {
+                status
+                    .all_problems()
+                    .all(|problem| problem.kind != ProblemKind::DataConflict || problem.is_notice())
+            });
         }
     }
 
