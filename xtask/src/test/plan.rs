@@ -119,6 +119,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::portable::leaving_computer_passes_on_a_change",
         "::rebuild::truncated_database_log",
         "::reservations::winner_is_served_first",
+        "::rolling::rolling_restart",
         "::router::agents_leave_a_lost_computer",
         "::saved_state::variants::",
         "::scheduled_runs::",
