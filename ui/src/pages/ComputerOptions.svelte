@@ -2,11 +2,13 @@
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Toggle from "$design/Toggle.svelte";
+  import Unattended from "$features/data/Unattended.svelte";
   import ManagementFault from "$features/nodes/ManagementFault.svelte";
   import HomeNetwork from "$features/pairing/HomeNetwork.svelte";
   import Labels from "$features/pairing/Labels.svelte";
   import ManagementSwitch from "$features/pairing/ManagementSwitch.svelte";
   import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
+  import { operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { labelNode, setHome, setPortable, setPrograms } from "$lib/state/commands";
   import { manageFault, mayManage } from "$lib/state/management";
@@ -30,6 +32,9 @@
       {/if}
     </p>
   </Section>
+{/if}
+{#if !cluster.alone && operatorReason() === null}
+  <Unattended target={{ node: node.id }} on={node.unattended === true} />
 {/if}
 {#if fault === null}
   <div data-do="programs">
