@@ -3,7 +3,7 @@
 //! The measurements are grouped into *areas*, which are named on the command line. The area `scale`
 //! runs in the simulator; all others are measured by the program in `tests/bench`.
 
-use std::path::PathBuf;
+use std::{env::consts::ARCH, path::PathBuf};
 
 use crate::{
     bundle::{
@@ -30,9 +30,14 @@ const HOUSEHOLD: &str = "household";
 /// Option that installs comparable programs of other projects, and measures them alternately with
 /// Covey.
 const PEERS: &str = "--peers";
-/// Peers that pip installs: the area, the name of the virtual environment, and the package.
-const PYTHON_PEERS: [(&str, &str, &str); 2] =
-    [("agents", "ray", "ray==2.61.0"), ("models", "litellm", "litellm[proxy]==1.108.22")];
+/// Peers that pip installs: the area, the name of the virtual environment, and the packages.
+const PYTHON_PEERS: [(&str, &str, &str); 3] = [
+    ("agents", "ray", "ray==2.61.0"),
+    ("agents", "restate", "restate-sdk==1.2.0 granian==2.8.7 uvloop==0.23.0"),
+    ("models", "litellm", "litellm[proxy]==1.108.22"),
+];
+/// Version of Restate's server, which its makers publish on npm.
+const RESTATE_VERSION: &str = "1.8.1";
 
 /// Measures the given areas, or all.
 ///
@@ -135,7 +140,7 @@ fn install_peers(areas: &[&str]) -> Result<PathBuf, Failure> {
         .collect();
     packages::ensure(&needs)?;
 
-    for (area, name, package) in PYTHON_PEERS {
+    for (area, name, packages) in PYTHON_PEERS {
         if !is_selected(areas, area) {
             continue;
         }
@@ -144,7 +149,19 @@ fn install_peers(areas: &[&str]) -> Result<PathBuf, Failure> {
         cmd("python3").words("-m venv").arg(&folder).run()?;
         cmd(&folder.join("bin/pip").to_string_lossy())
             .words("install --quiet")
-            .arg(package)
+            .words(packages)
+            .run()?;
+    }
+
+    if is_selected(areas, "agents") {
+        // The package of one platform has only the program. The general package would also install
+        // a script that reports the installation.
+        let processor = if ARCH == "aarch64" { "arm64" } else { "x64" };
+        let package = format!("@restatedev/restate-server-linux-{processor}@{RESTATE_VERSION}");
+        javascript::js("npm")?
+            .words("install --ignore-scripts --no-audit --no-fund --no-save --prefix")
+            .arg(places::target().join("restate"))
+            .arg(format!("restate-server@npm:{package}"))
             .run()?;
     }
 

@@ -52,7 +52,8 @@ pub(crate) enum Area {
     Registry,
     /// Agent calls, local and remote
     Comms,
-    /// Python agents: time and rate of calls, and recovery from the loss of a node, beside Ray
+    /// Python agents: calls and recovery from the loss of a node, beside Ray; calls that save a
+    /// change, beside Restate
     Agents,
     /// Fail-over of agents after the loss of a node
     Supervision,
@@ -153,6 +154,8 @@ impl Area {
             Self::Household => Duration::from_hours(1),
             // A busy gibibyte in one file gets a snapshot every 90 s, and the area waits for six.
             Self::Data => Duration::from_mins(25),
+            // Each of twenty runs starts a cluster, and Ray takes 15 s to notice a loss.
+            Self::Agents => Duration::from_mins(20),
             _ => Duration::from_mins(10),
         }
     }

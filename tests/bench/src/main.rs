@@ -42,7 +42,7 @@ struct Arguments {
     #[arg(long)]
     json: bool,
     /// Also measure comparable tools (such as nginx, keepalived and `LiteLLM`), alternating with
-    /// Covey. FOLDER contains the Python virtual environments `litellm` and `ray`
+    /// Covey. FOLDER contains the Python virtual environments `litellm`, `ray` and `restate`
     #[arg(long, value_name = "FOLDER")]
     peers: Option<PathBuf>,
     /// Loopback is used by this run only

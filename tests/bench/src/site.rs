@@ -105,8 +105,12 @@ pub(crate) async fn ensure_join_key(
     fs::write(path, link).map_err(BenchError::io("store a join key"))
 }
 
-/// The `covey` that was built beside the benchmark.
+/// The program in `COVEY_BIN`, or else the `covey` that was built beside the benchmark.
 pub(crate) fn covey() -> Result<PathBuf, BenchError> {
+    if let Some(program) = env::var_os("COVEY_BIN") {
+        return Ok(program.into());
+    }
+
     let bench = env::current_exe().map_err(BenchError::io("find this program"))?;
     let covey = bench.with_file_name("covey");
     if covey.is_file() {

@@ -5,11 +5,15 @@
 //! of the other. The caller takes the times, with `agents/timing.py`: after a warm-up, it makes
 //! single calls, and then keeps 64 in flight. Finally it sends SIGKILL to the callee's node and to
 //! the callee, and waits for an answer from a surviving node.
+//!
+//! `saved` measures calls that change a state.
+
+mod saved;
 
 use std::{fs, path::Path, process::Stdio};
 
-use serde::Deserialize;
-use serde_json::json;
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::{Value, json};
 use tokio::process::Command;
 
 use super::{
@@ -28,7 +32,7 @@ use crate::{
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/area/agents");
 /// Environment variable that keeps Python's caches out of [`SCRIPTS`].
 const NO_BYTECODE: &str = "PYTHONDONTWRITEBYTECODE";
-/// Time limit of the caller's measurements, which take about five seconds.
+/// Time limit of the caller's measurements, which take up to nine seconds.
 const MEASURE_TIMEOUT_MS: u64 = 14_000;
 
 /// Result of one run.
@@ -92,41 +96,58 @@ pub(super) async fn measure(
     report.median("covey_recover", "ms", &covey.recoveries_ms);
     report.median("ray_recover", "ms", &ray.recoveries_ms);
     report.median("recover", "ratio", &ratios(&covey.recoveries_ms, &ray.recoveries_ms));
-    Ok(())
+
+    saved::measure(report, private, peers).await
 }
 
 async fn run_covey() -> Result<Sample, BenchError> {
     let site = Site::new()?;
-    let nodes = cluster(&site, &["one", "two", "three"]).await?;
-    let [one, two, _] = nodes.as_slice() else {
-        return Err(BenchError::Ended { node: "a node".to_owned() });
-    };
+    let [one, two, _three] = start_nodes(&site).await?;
+
+    start_agent(&one, "caller", &["--on", "one"]).await?;
+    start_agent(&one, "callee", &["--on", "two"]).await?;
+
+    call(&one, "caller", "measure", json!({ "node_pid": two.pid()? })).await
+}
+
+/// Starts the nodes `one`, `two` and `three`.
+async fn start_nodes(site: &Site) -> Result<[Node; 3], BenchError> {
+    let nodes = cluster(site, &["one", "two", "three"]).await?;
     // Otherwise, the cluster would still be forming during the calls.
     until("there are three voters and a leader", STEP_TIMEOUT, async || find_leader(&nodes).await)
         .await?;
 
-    start_agent(one, "caller", "one").await?;
-    start_agent(one, "callee", "two").await?;
-
-    let call = json!({
-        "name": "caller",
-        "method": "measure",
-        "params": { "node_pid": two.pid()? },
-        "timeout_ms": MEASURE_TIMEOUT_MS,
-    });
-    let answer = one.ask("agent.call", &call).await?;
-    let sample = answer.get("value").and_then(|value| Sample::deserialize(value).ok());
-    sample.ok_or_else(|| refused_error("measure", &answer))
+    nodes
+        .try_into()
+        .map_err(|_| BenchError::Ended { node: "a node".to_owned() })
 }
 
-/// Starts the script `name` as an agent on the node `host`, and waits until it runs.
-async fn start_agent(node: &Node, name: &str, host: &str) -> Result<(), BenchError> {
+/// Starts the script `name` as an agent with further `options`, and waits until it runs.
+async fn start_agent(node: &Node, name: &str, options: &[&str]) -> Result<(), BenchError> {
     let script = format!("{SCRIPTS}/{name}.py");
     let variable = format!("{NO_BYTECODE}=1");
-    let arguments =
-        ["start", name, "--messages", "--on", host, "--env", &variable, "--", "python3", &script];
-    node.covey(&arguments).await?;
+    let start = ["start", name, "--messages", "--env", &variable];
+    node.covey(&[&start, options, &["--", "python3", &script]].concat())
+        .await?;
     Ok(())
+}
+
+/// Calls a method of an agent that measures, and returns its result.
+async fn call<T: DeserializeOwned>(
+    node: &Node,
+    agent: &str,
+    method: &str,
+    params: Value,
+) -> Result<T, BenchError> {
+    let call = json!({
+        "name": agent,
+        "method": method,
+        "params": params,
+        "timeout_ms": MEASURE_TIMEOUT_MS,
+    });
+    let answer = node.ask("agent.call", &call).await?;
+    let result = answer.get("value").and_then(|value| T::deserialize(value).ok());
+    result.ok_or_else(|| refused_error(method, &answer))
 }
 
 /// Measures Ray with the interpreter of its virtual environment.

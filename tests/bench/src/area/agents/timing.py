@@ -1,9 +1,11 @@
 """The measurements of the area `agents`, which run inside the caller of either system.
 
-`call` calls the callee once with its argument, and returns something to await.
+`call` calls the callee once with its argument, and returns something to await. `put` does the
+same with a key and a value, which the callee saves.
 """
 
 import asyncio
+import itertools
 import os
 import signal
 import statistics
@@ -15,6 +17,10 @@ IN_FLIGHT = 64
 SECONDS = 1.5
 # Time in which connections open and caches fill.
 WARM_UP_SECONDS = 0.5
+# Saved calls are slower, and need longer for as many samples.
+SAVE_SECONDS = 3
+# Keys that a single caller writes in turn: 1 kB of state, in all partitions of a cluster.
+FEW_KEYS = 10
 
 
 async def measure_calls(call):
@@ -38,6 +44,40 @@ async def measure_recovery(call, pids):
 
     assert await call(BODY) == BODY
     return (time.perf_counter() - killed_at) * 1e3
+
+
+async def measure_saves(put):
+    """Returns the median time of a single saved call, and the rate of callers with a key each."""
+    latency_us = await save_latency_us(put)
+
+    await save_rate(put, 2 * WARM_UP_SECONDS)
+    return {"latency_us": latency_us, "rate": await save_rate(put, SAVE_SECONDS)}
+
+
+async def save_latency_us(put):
+    await repeat_saves(put, range(FEW_KEYS), 2 * WARM_UP_SECONDS)
+    return statistics.median(await repeat_saves(put, range(FEW_KEYS), SAVE_SECONDS)) * 1e6
+
+
+async def save_rate(put, seconds):
+    started_at = time.perf_counter()
+    times = await asyncio.gather(*(repeat_saves(put, [key], seconds) for key in range(IN_FLIGHT)))
+    return sum(map(len, times)) / (time.perf_counter() - started_at)
+
+
+def repeat_saves(put, keys, seconds):
+    turns = itertools.cycle(keys)
+
+    async def call(body):
+        await put(str(next(turns)), new_value())
+        return body
+
+    return repeat(call, seconds)
+
+
+def new_value():
+    """Returns 100 bytes that differ from every earlier value."""
+    return os.urandom(50).hex()
 
 
 async def rate(call, seconds):
