@@ -593,7 +593,7 @@ impl OutgoingHandOffs {
             .push(EndedHandOff { name: name.clone(), to, cause, failure: None });
     }
 
-    /// Ends a hand-off as failed, and resumes the agent here if it was suspended.
+    /// Ends a hand-off as failed. An agent that was suspended ends, and restarts here.
     fn fail(&mut self, name: &Name, reason: String, out: &mut Outbox) {
         let was_state_sent = self.may_run_at_target(name);
         let Some(outgoing) = self.hand_offs.remove(name) else {
@@ -610,7 +610,6 @@ impl OutgoingHandOffs {
 
         let was_suspended = !matches!(stage, OutgoingStage::Preparing(_));
         if was_suspended {
-            out.effect(Effect::ResumeAgent { name: name.clone(), epoch });
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         }
 

@@ -113,8 +113,6 @@ pub enum Effect {
     /// Suspends an agent: holds new calls back, completes pending calls and closes its data; ends
     /// in `AgentSuspended` or `AgentExited`.
     SuspendAgent { name: Name, epoch: Epoch },
-    /// Resumes a suspended agent with the calls held back, or cancels a suspension in progress.
-    ResumeAgent { name: Name, epoch: Epoch },
     /// Performs an operation on the data of an agent; ends in [`Input::Data`](crate::Input::Data).
     Data { name: Name, operation: DataOperation },
     /// Stops supervising a stack, but leaves its containers running on their data folder, so that

@@ -97,9 +97,6 @@ impl Driver {
             Effect::SuspendAgent { name, epoch } => {
                 self.parts.host.suspend_agent(&name, epoch);
             }
-            Effect::ResumeAgent { name, epoch } => {
-                let _ = (name, epoch);
-            }
             // Policies must apply in order, which tasks would not ensure.
             Effect::Data { name, operation: DataOperation::SetCommitPolicy(policy) } => {
                 self.parts.host.set_commit_policy(&name, policy);

@@ -323,8 +323,6 @@ impl World {
                 self.restore_agent(machine, name, epoch, state.as_ref());
             }
             Effect::SuspendAgent { name, epoch } => self.suspend_agent(machine, name, epoch),
-            // A suspension ends the instance, which its node then starts again.
-            Effect::ResumeAgent { .. } => {}
             Effect::Data { name, operation } => {
                 self.schedule_data_step(machine, name, DataStep::Operate(operation));
             }

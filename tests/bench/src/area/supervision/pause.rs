@@ -60,7 +60,7 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 
 async fn start(node: &NodeHandle, name: &Name, pin: Option<NodeId>) -> Result<(), BenchError> {
     let spec = AgentSpec::new(name.clone(), Runtime::Builtin { agent: Builtin::Counter });
-    let handoff = Handoff { state: true, ..Handoff::default() };
+    let handoff = Handoff::STATE;
     let spec = Box::new(AgentSpec { handoff, ..spec });
     node.command(node.id(), Command::StartAgent { spec, pin, replace: false })
         .await?;
