@@ -246,12 +246,6 @@ impl Host {
         }
     }
 
-    /// Returns the current state of an agent; `None` if it is not here, or has no state.
-    #[must_use]
-    pub fn state(&self, name: &Name) -> Option<AgentState> {
-        self.table.latest(name)?.instance.state.as_ref()?.current()
-    }
-
     /// Ends an instance that moves, after the calls in progress. Emits [`HostEvent::Suspended`] with
     /// its last snapshot, and then [`HostEvent::Exited`].
     pub fn suspend_agent(&self, name: &Name, epoch: Epoch) {

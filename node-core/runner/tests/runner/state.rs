@@ -189,6 +189,29 @@ async fn answered_changes_survive_a_killed_node() {
     assert_eq!(serde_json::from_slice::<Vec<String>>(&state.0).unwrap().len(), 300);
 }
 
+#[tokio::test]
+async fn state_behind_a_damaged_journal_waits_for_a_person() {
+    let mut world = World::new();
+    start_with_state(&mut world, list(), None).await;
+    for number in 0..10 {
+        world.call_json("db", "add", &number.to_string()).await;
+    }
+    let journal = world.folder.path().join("data/db/journal");
+    let mut bytes = std::fs::read(&journal).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle..middle + 8].fill(0xaa);
+    std::fs::write(&journal, bytes).unwrap();
+    let config = crate::support::config(world.agents_folder());
+    let mut restarted = World::start(config, tempfile::tempdir().unwrap());
+
+    begin(&restarted, list());
+
+    let reason = restarted.exit().await.reason.to_string();
+    assert!(reason.contains("damaged the latest changes"), "{reason}");
+    std::fs::remove_file(journal.with_extension("damaged")).unwrap();
+    restart(&mut restarted, list()).await;
+}
+
 /// Each of many concurrent calls is either part of the moved state, or not handled.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn state_of_a_moving_counter_matches_its_answers() {

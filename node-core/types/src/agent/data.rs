@@ -98,6 +98,7 @@ impl DataFolder {
     }
 }
 
+#[expect(clippy::derivable_impls, reason = "the lint overlooks the base of the struct")]
 impl Default for DataFolder {
     fn default() -> Self {
         Self { synchronous: false, ..Self::STATE }

@@ -47,6 +47,7 @@ impl Handoff {
     pub const STATE: Self = Self { state: true, checkpoint_ms: 1_000 };
 }
 
+#[expect(clippy::derivable_impls, reason = "the lint overlooks the base of the struct")]
 impl Default for Handoff {
     fn default() -> Self {
         Self { state: false, ..Self::STATE }

@@ -5,13 +5,13 @@
 
 use std::{fs, io};
 
-use covey_blobs::{ContentError, ContentStore, StoredFolder};
+use covey_blobs::{ContentError, ContentStore, JournalDamage, StoredFolder};
 use covey_types::{
     Name,
     agent::{AgentState, Capture, DataOutcome, DataSetId, DataStart, SnapshotCause, SnapshotFiles},
 };
 
-use super::{DataFolders, FileOwners, FolderRequest, SnapshotContext, files_of};
+use super::{DataFolders, FileOwners, FolderRequest, SnapshotContext, files_of, owner_of};
 use crate::runtime::state::{SavedState, StateFiles, StateStore};
 
 impl DataFolders {
@@ -22,6 +22,8 @@ impl DataFolders {
         start: &DataStart,
         state: &SavedState,
     ) -> io::Result<DataOutcome> {
+        self.check_journal(name, start)?;
+
         let request =
             FolderRequest { holds_state: true, ..FolderRequest::new(start, &[], FileOwners::Node) };
         let outcome = self.open_as(name, request, None)?;
@@ -30,14 +32,38 @@ impl DataFolders {
         Ok(outcome)
     }
 
+    /// Refuses to continue from what a damaged journal has left, until a person has accepted that.
+    /// A data folder would still have its files, but a state has nothing else.
+    fn check_journal(&self, name: &Name, start: &DataStart) -> io::Result<()> {
+        let catalog = self.catalog(name);
+        let has_crashed = catalog
+            .folder
+            .as_ref()
+            .is_some_and(|it| it.has_crashed || it.is_open());
+        if !has_crashed || !catalog.has_folder_for(start) {
+            return Ok(());
+        }
+
+        for journal in self.content.damaged_journals() {
+            if journal.owner == owner_of(name) && journal.damage == JournalDamage::LostRecords {
+                return Err(io::Error::other(format!(
+                    "the disk has damaged the latest changes to its state. To continue without \
+                     them, delete {}",
+                    journal.copy.display()
+                )));
+            }
+        }
+        Ok(())
+    }
+
     fn load_state(&self, name: &Name, state: &SavedState) -> io::Result<()> {
         // A start from another node's snapshot has unpacked its files.
         for entry in fs::read_dir(self.path(name))? {
             let path = entry?.path();
             if path.is_dir() {
-                self.remove(&path)?
+                self.remove(&path)?;
             } else {
-                fs::remove_file(path)?
+                fs::remove_file(path)?;
             }
         }
 

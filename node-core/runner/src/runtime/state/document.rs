@@ -28,8 +28,8 @@ pub(super) struct Document {
 #[derive(Debug)]
 enum Json {
     Text(Box<RawValue>),
-    Object(IndexMap<String, Json>),
-    Array(VecDeque<Json>),
+    Object(IndexMap<String, Self>),
+    Array(VecDeque<Self>),
 }
 
 #[derive(Deserialize)]
