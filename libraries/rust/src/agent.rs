@@ -7,10 +7,10 @@ use serde_json::{Value, json};
 
 use crate::{
     BoxFuture,
+    changes::Kept,
     client::{Client, decode},
     error::Result,
     panics, params,
-    state::Kept,
 };
 
 /// Handler of a message. It returns a panic as an error.

@@ -7,7 +7,7 @@ use std::{collections::VecDeque, sync::Mutex, time::Duration};
 
 use tokio::{sync::Notify, time::sleep};
 
-use crate::locked;
+use crate::{error::Result, locked};
 
 const MAX_LINE_BYTES: usize = 64 << 20;
 /// Room for the punctuation of a line, and for the members of `covey/changed`.
@@ -17,6 +17,17 @@ const FLUSH_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Members of the notification that carries nothing but changes.
 pub(crate) const CHANGED: &str = r#""method":"covey/changed""#;
+
+/// A state of any type, as the server sees it.
+pub(crate) trait Kept: Sync {
+    fn changes(&self) -> &Changes;
+
+    /// Forgets Covey's copy. In a test, an earlier instance may have used the same state.
+    fn reset(&self);
+
+    /// Begins to save changes, unless a restore has done so.
+    fn begin(&self) -> Result<()>;
+}
 
 tokio::task_local! {
     /// Number of the call or notice that this task is handling.

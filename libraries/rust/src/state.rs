@@ -19,7 +19,12 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value;
 
 use self::saved::Saved;
-use crate::{agent::Agent, changes::Changes, error::Result, locked};
+use crate::{
+    agent::Agent,
+    changes::{Changes, Kept},
+    error::Result,
+    locked,
+};
 
 /// A value that the handlers of an agent share. See [`Agent::keep`].
 ///
@@ -123,17 +128,6 @@ impl<T> Clone for State<T> {
 }
 
 impl<T> Copy for State<T> {}
-
-/// A state of any type, as the server sees it.
-pub(crate) trait Kept: Sync {
-    fn changes(&self) -> &Changes;
-
-    /// Forgets Covey's copy. In a test, an earlier instance may have used the same state.
-    fn reset(&self);
-
-    /// Begins to save changes, unless a restore has done so.
-    fn begin(&self) -> Result<()>;
-}
 
 impl<T: Serialize + DeserializeOwned + Send> Kept for Shared<T> {
     fn changes(&self) -> &Changes {

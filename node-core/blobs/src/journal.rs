@@ -32,9 +32,11 @@ use zstd::stream::{
     write::{Decoder, Encoder},
 };
 
-pub use self::records::JournalDamage;
 use self::records::{Records, frame};
-use crate::{Bytes, ContentError, ContentStore, Delta, TreePin, index::Class, store::hash};
+use crate::{
+    Bytes, ContentError, ContentStore, DamagedJournal, Delta, JournalDamage, TreePin, index::Class,
+    store::hash,
+};
 
 /// Uncompressed length in bytes from which a journal needs a checkpoint. A recovery reads all of it
 /// into memory.
@@ -68,15 +70,6 @@ pub struct Journal {
     pins: Vec<TreePin>,
     /// Former contents of the file that a guard may still protect, the oldest first.
     cleared: VecDeque<ClearedObjects>,
-}
-
-/// Journal in which a recovery has found damage.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DamagedJournal {
-    pub owner: String,
-    /// Copy of the file as it was found.
-    pub copy: PathBuf,
-    pub damage: JournalDamage,
 }
 
 impl ContentStore {

@@ -11,34 +11,8 @@ pub mod one_instance;
 pub mod one_winner;
 pub mod watched;
 
-use std::fmt;
-
+pub use crate::violation::Violation;
 use crate::world::World;
-
-/// Violation of an invariant.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
-    /// Name of the invariant.
-    pub invariant: &'static str,
-    /// Description of the violation.
-    pub found: String,
-}
-
-impl Violation {
-    /// Returns a violation of `invariant`.
-    #[must_use]
-    pub fn new(invariant: &'static str, found: String) -> Self {
-        Self { invariant, found }
-    }
-}
-
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.invariant, self.found)
-    }
-}
-
-impl std::error::Error for Violation {}
 
 /// Check of an invariant.
 pub type Invariant = fn(&World) -> Result<(), Violation>;

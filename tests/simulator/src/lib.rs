@@ -32,6 +32,7 @@ pub mod rng;
 pub mod saved;
 pub mod trace;
 pub mod traffic;
+mod violation;
 pub mod world;
 
 pub use world::{Setup, World, fault, workload};

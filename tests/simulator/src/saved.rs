@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::invariant::Violation;
+use crate::violation::Violation;
 
 /// Name of the violation if the list lacks an answered change.
 pub const MISSING: &str = "answered, then missing";

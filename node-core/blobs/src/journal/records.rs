@@ -7,21 +7,10 @@ use std::{borrow::Cow, io};
 
 use covey_types::checksummed_log::{self, Framing, LogPart};
 
-use crate::store::hash;
+use crate::{JournalDamage, store::hash};
 
 /// Length of the hash and the length, in bytes.
 const HEADER_LEN: usize = 36;
-
-/// Extent of the damage to a journal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum JournalDamage {
-    /// Only single bits had flipped, and the checksums have restored them.
-    #[error("a bit has flipped, which can be repaired")]
-    Repaired,
-    /// The states from the damaged record on are lost, although they were durable once.
-    #[error("its latest records are lost")]
-    LostRecords,
-}
 
 /// Usable part of a journal file.
 #[derive(Debug, Default)]
