@@ -38,7 +38,7 @@ fn state_is_shown_restored_brought_back_and_backed_up() {
     let refusal = node.cli(&["data", "put", "tally", &path("broken.json")]);
     assert!(refusal.stderr.contains("not a valid state"), "{refusal:?}");
     run("covey stop tally");
-    let earlier = await_newest(node, "tally", |newest| newest.cause != "imported from a folder").id;
+    let earlier = await_newest(node, "tally", |newest| newest.cause != "imported").id;
     run("covey data put tally second.json; covey start tally");
     add(1);
     assert_eq!(state(), 8);

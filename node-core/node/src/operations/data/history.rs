@@ -400,7 +400,7 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
         SnapshotCause::Stopped => "at a stop",
         SnapshotCause::Killed => "killed while stopping",
         SnapshotCause::Crashed => "after a crash",
-        SnapshotCause::Put => "imported from a folder",
+        SnapshotCause::Put => "imported",
         SnapshotCause::Restored => "restored",
     };
     let mut updates = Vec::from_iter(
