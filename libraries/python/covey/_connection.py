@@ -9,13 +9,17 @@ from __future__ import annotations
 import json
 import os
 import re
+import threading
 from abc import ABC, abstractmethod
 from contextvars import ContextVar
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _json
 from ._errors import Error
 from ._threads import in_thread
+
+if TYPE_CHECKING:
+    from ._tree import Tree
 
 # Bytes of the parameters of a call, and of its result.
 MAX_MESSAGE_SIZE = 1 << 20
@@ -52,6 +56,23 @@ class Handling:
 
 
 handling: ContextVar[Handling | None] = ContextVar("handling", default=None)
+
+
+class _Block(threading.local):
+    """The state that this thread has last used."""
+
+    tree: Tree | None = None
+
+
+block = _Block()
+
+
+def refuse_in_block(command: str) -> None:
+    """Raises if a request could tell others of a change that may still be undone."""
+    tree = block.tree
+    is_changing = tree and tree.dirty and tree.owner == threading.get_ident()
+    if is_changing and not command.startswith(("lease.", "name.search", "variable.get")):
+        raise RuntimeError(f"the change isn't saved yet: send {command} after the state's block")
 
 
 def current_call() -> Call:

@@ -146,8 +146,9 @@ class Dispatcher:
         notice.add_done_callback(self._notices.discard)
 
     def _run_notice(self, handler: Handler, run: Handling, reply: Reply) -> None:
-        # The node passes the notices that aren't acknowledged to the next instance.
-        if self._is_stopping and self._keeps_state and "notice" in run.message:
+        # The node passes the notices that aren't acknowledged to the next instance, except events.
+        is_passed_on = "notice" in run.message and run.message["method"] != "event.message"
+        if self._is_stopping and self._keeps_state and is_passed_on:
             self._end(run, reply)
         else:
             self._run(handler, run, reply)

@@ -17,7 +17,7 @@ from contextlib import suppress
 from queue import SimpleQueue
 from typing import Any, Callable
 
-from ._connection import Connection, encode_request, handling
+from ._connection import Connection, encode_request, handling, refuse_in_block
 from ._errors import Error, from_api
 from ._output import Output
 from ._threads import is_on_loop, post
@@ -108,6 +108,7 @@ class Pipe(Connection):
         if os.getpid() != self._process:
             raise Error("A forked process must call covey.connect() first.", "not_connected")
 
+        refuse_in_block(command)
         number = next(self._ids)
         message = {"jsonrpc": "2.0", "id": number, "method": command, "params": params}
         if handler := handling.get():

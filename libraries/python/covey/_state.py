@@ -9,7 +9,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
 
 from . import _json
-from ._connection import handling
+from ._connection import block, handling
 
 if TYPE_CHECKING:
     from ._tree import Tree
@@ -49,7 +49,7 @@ class State(Generic[T]):
         if self._save is None:
             raise RuntimeError("the state arrives after agent.run(), so use it only in handlers")
 
-        self._begin()
+        block.tree = self._begin()
         if handler := handling.get():
             handler.has_used_state = True
         return self._value
@@ -72,6 +72,8 @@ class State(Generic[T]):
         try:
             tree = self._tree = self._tree or self._make_tree(self._value, {}, None)
             tree.owner = threading.get_ident()
+            if tree.is_ahead and not tree.dirty:
+                self._save_defaults(tree)
             if tree.watched:
                 self._catch_up(tree)
         except BaseException:
@@ -102,6 +104,11 @@ class State(Generic[T]):
         if patch and self._save:
             handler = handling.get()
             self._save(patch, handler.id if handler else None)
+
+    def _save_defaults(self, tree: Tree) -> None:
+        # They are no change of the handler, so a retry of its call still runs.
+        if (patch := tree.commit()) and self._save:
+            self._save(patch, None)
 
     def _catch_up(self, tree: Tree) -> None:
         """Saves what was changed outside a block, in containers that couldn't refuse it."""

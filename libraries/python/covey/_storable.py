@@ -42,11 +42,7 @@ class Converter:
 
     def convert(self, value: Any, depth: int) -> Any:
         """Converts a value that has `depth` arrays and objects around it."""
-        if value is None or isinstance(value, str):
-            return value
-        if isinstance(value, int):
-            if not -(2**63) <= value < 2**64:
-                raise ValueError("Covey would round an integer of more than 64 bits: use text")
+        if value is None or isinstance(value, (str, int)):
             return value
         if isinstance(value, float):
             if not math.isfinite(value):

@@ -46,6 +46,8 @@ class Tree:
                 for name in _json.field_names(value.__class__)
                 if name not in stored or _json.encode(stored[name]) != _json.encode(members[name])
             ]
+        # A default may be random, so it is saved before anyone sees it.
+        self.is_ahead = self._stale != []
 
         self.root: Node = RecordNode(self, value)
         self._register(self.root)
@@ -74,7 +76,7 @@ class Tree:
         Raises if they can't be saved. Then nothing is accepted, and the caller must `undo`.
         """
         patch = Patch(self)
-        data = None if patch.is_empty() else self._encode(patch)
+        data = None if patch.is_empty() and not self.is_ahead else self._encode(patch)
 
         added: list[Link] = []
         removed: list[Link] = []
@@ -115,7 +117,7 @@ class Tree:
             if len(data) > MAX_SIZE or self._stale is None:
                 data = b'[{"op":"replace","path":"","value":%s}]' % whole
 
-        self._size, self._stale = size, []
+        self._size, self._stale, self.is_ahead = size, [], False
         return data
 
     def _link(self, parent: Node, key: Any, value: Any) -> None:

@@ -184,6 +184,7 @@ class Cluster(_connection.Connection):
         if command not in self.commands:
             raise Error(f"Add {command} to `commands` of the test's cluster.", "unknown_command")
 
+        _connection.refuse_in_block(command)
         result = self.commands[command](_relay(_connection.encode_request(params)))
         return _relay(_json.encode(result))
 

@@ -310,6 +310,16 @@ class State(InCluster):
         with self.start_hall() as hall:
             self.assertEqual(hall, Hall(takings=1))
 
+    def test_message_cannot_tell_of_a_change_that_may_be_undone(self):
+        state = self.start_hall()
+
+        with self.assertRaisesRegex(RuntimeError, "isn't saved yet"), state as hall:
+            hall.takings = covey.Variable("price", default=2).get()
+            covey.publish("sold", hall.takings)
+
+        with state as hall:
+            self.assertEqual(hall, Hall())
+
     def test_state_cannot_be_changed_before_it_is_restored(self):
         self.assertRaisesRegex(RuntimeError, "in handlers", covey.Agent().state(Hall).__enter__)
 

@@ -71,6 +71,8 @@ class RandomBlocks(unittest.TestCase):
     def run_blocks(self, dice):
         saved = Saved(self, World, as_json(World()) if dice.random() < 0.5 else None)
         model, kept, kept_by_model = World(), [], []
+        with saved.state:
+            pass
 
         for _ in range(BLOCKS):
             seed, sent = dice.random(), len(saved.patches)
@@ -94,11 +96,8 @@ class RandomBlocks(unittest.TestCase):
 
             with saved.state as world:
                 self.assertEqual(json.dumps(as_json(world)), json.dumps(as_json(model)))
-                if saved.document is not None:
-                    document = sort_sets(saved.document, model)
-                    self.assertEqual(json.dumps(document), json.dumps(as_json(model)))
-                else:
-                    self.assertEqual(model, World())
+                document = sort_sets(saved.document, model)
+                self.assertEqual(json.dumps(document), json.dumps(as_json(model)))
 
         # Nothing that has left the state is still tracked.
         tree = saved.state._tree

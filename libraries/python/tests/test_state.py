@@ -9,6 +9,7 @@ import io
 import json
 import pickle
 import unittest
+import uuid
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field
 from heapq import heappop, heappush, heapreplace
@@ -59,6 +60,8 @@ class InShop(unittest.TestCase):
         self.state = self.saved.state
         with self.state as shop:
             shop.orders.append(Order("tea"))
+        # The first patch has the defaults.
+        del self.saved.patches[0]
 
     def sent(self):
         return [(one["op"], one["path"]) for one in self.saved.patches[-1]]
@@ -239,7 +242,6 @@ class Failures(InShop):
 
         for change in [
             lambda: shop.queue.append(float("nan")),
-            lambda: shop.queue.append(2**64),
             lambda: shop.queue.append(datetime.date.min),
             lambda: shop.queue.append("\udc80"),
             lambda: shop.queue.append(cycle),
@@ -280,19 +282,27 @@ class Restores(InShop):
         with Saved(self, Shop, self.saved.document).state as restored:
             self.assertEqual(restored, shop)
 
-    def test_first_change_brings_the_stored_copy_in_line(self):
+    def test_first_block_brings_the_stored_copy_in_line(self):
         stored = {**self.saved.document, "orders": [{"item": "tea"}], "queue": [1]}
         del stored["words"]
         saved = Saved(self, Shop, stored)
         with saved.state as shop:
             self.assertEqual(shop.orders, [Order("tea")])
-        self.assertEqual(saved.patches, [])
+        self.assertEqual([one["path"] for one in saved.patches[0]], ["/orders", "/words"])
 
         with saved.state as shop:
             shop.orders[0].notes.append("hot")
 
-        self.assertEqual([one["path"] for one in saved.patches[0]], ["/orders", "/words"])
         self.assertEqual(saved.document["orders"], [{"item": "tea", "count": 1, "notes": ["hot"]}])
+
+    def test_random_default_that_was_read_stays_with_all_its_digits(self):
+        @dataclass
+        class Identity:
+            number: int = field(default_factory=lambda: uuid.uuid4().int)
+
+        saved = Saved(self, Identity)
+        with saved.state as first, Saved(self, Identity, saved.document).state as restored:
+            self.assertEqual(restored, first)
 
     def test_fields_of_another_version_survive(self):
         @dataclass

@@ -247,13 +247,14 @@ impl Server {
         let (connection, is_handing_over) =
             (Arc::clone(&self.connection), Arc::clone(&self.is_handing_over));
         let notice = message.notice;
+        let is_passed_on = notice.is_some() && message.method != "event.message";
         let handling = self.handle(message);
 
         self.handlers.spawn(async move {
             if let Some(mut previous) = previous {
                 let _closed = previous.changed().await;
             }
-            if notice.is_some() && is_handing_over.load(Ordering::Relaxed) {
+            if is_passed_on && is_handing_over.load(Ordering::Relaxed) {
                 return;
             }
 

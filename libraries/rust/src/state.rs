@@ -21,7 +21,7 @@ use serde_json::Value;
 use self::saved::Saved;
 use crate::{
     agent::Agent,
-    changes::{Changes, Kept},
+    changes::{CALL, Changes, Kept},
     error::Result,
     locked,
 };
@@ -55,7 +55,17 @@ impl<T> State<T> {
 
     /// Reads the value under a mutex, so `read` must not use this state again.
     pub fn read<R>(self, read: impl FnOnce(&T) -> R) -> R {
-        read(&locked(&self.0.inner).value)
+        let mut inner = locked(&self.0.inner);
+        let Inner { value, saved } = &mut *inner;
+
+        // A default may be random, so it is saved before anyone sees it. That is no change of the
+        // handler, and a retry of its call still runs.
+        if let Some(saved) = saved.as_mut().filter(|saved| saved.is_ahead)
+            && let Ok(patch) = saved.advance(value)
+        {
+            CALL.sync_scope(None, || self.0.changes.record(patch));
+        }
+        read(value)
     }
 
     /// Changes the value under a mutex, so `change` must not use this state again.

@@ -375,7 +375,6 @@ impl Host {
         call: &LocalCall,
         delivery: DeliveryState,
     ) -> Result<Bytes, LocalCallError> {
-        let was_queued = matches!(delivery, DeliveryState::Queued(Ok(_)));
         let result = match delivery {
             DeliveryState::Done(result) => result,
             DeliveryState::Sleeping(slot) if call.expects_response => {
@@ -406,18 +405,26 @@ impl Host {
 
         let is_answer = matches!(
             result,
-            Ok(_) | Err(LocalCallError::Agent { .. } | LocalCallError::Unfinished)
+            Ok(_)
+                | Err(LocalCallError::Agent { .. }
+                    | LocalCallError::TooBig { .. }
+                    | LocalCallError::Unfinished)
         );
         if let Some(saved) = &agent.instance.state
             && call.expects_response
             && is_answer
+            && saved.gate.pending().is_some()
         {
-            let needs_export = was_queued && agent.is_asked_for_state();
-            if needs_export || saved.gate.pending().is_some() {
-                Box::pin(state::release(&self.inner, agent, saved, call, needs_export)).await?;
-            }
+            Box::pin(state::release(saved, call)).await?;
         }
         result
+    }
+
+    /// Returns `true` if an agent's state has an idempotency key, and thus answers its retries.
+    #[must_use]
+    pub fn has_saved_key(&self, name: &Name, key: &str) -> bool {
+        let agent = self.table.latest(name);
+        agent.is_some_and(|agent| agent.instance.state.as_ref().is_some_and(|it| it.has_key(key)))
     }
 
     /// Returns the methods that an agent describes; empty if it describes none, or is not here.

@@ -21,6 +21,8 @@ pub(super) struct Saved<T> {
     /// JSON form of the value.
     json: Value,
     stored: Stored,
+    /// `true` while the value may have defaults that Covey's copy lacks.
+    pub(super) is_ahead: bool,
     /// Names of the stored fields that this version doesn't know.
     unknown: BTreeSet<String>,
     /// Upper bound for the size of Covey's copy.
@@ -45,6 +47,7 @@ impl<T: Serialize + DeserializeOwned> Saved<T> {
         let saved = Self {
             json: encode(value)?,
             stored: Stored::Missing,
+            is_ahead: true,
             unknown: BTreeSet::new(),
             size_bytes: 0,
             encode: encode::<T>,
@@ -63,6 +66,7 @@ impl<T: Serialize + DeserializeOwned> Saved<T> {
         saved.size_bytes = stored.to_string().len();
         if stored == saved.json {
             saved.stored = Stored::Same;
+            saved.is_ahead = false;
             return Ok((value, saved));
         }
 
@@ -92,7 +96,7 @@ impl<T> Saved<T> {
     /// After an error, nothing has changed here.
     pub(super) fn advance(&mut self, value: &T) -> Result<Option<String>> {
         let json = (self.encode)(value)?;
-        if json == self.json {
+        if json == self.json && !self.is_ahead {
             return Ok(None);
         }
 
@@ -129,7 +133,8 @@ impl<T> Saved<T> {
         self.stored = with_unknown.map_or(Stored::Same, Stored::Different);
         self.json = json;
         self.size_bytes = size_bytes;
-        Ok(Some(patch))
+        self.is_ahead = false;
+        Ok(Some(patch).filter(|patch| patch != "[]"))
     }
 }
 

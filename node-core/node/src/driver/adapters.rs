@@ -197,6 +197,10 @@ impl Agents for HostedAgents {
         })
     }
 
+    fn has_saved_key(&self, name: &Name, key: &str) -> bool {
+        self.host.has_saved_key(name, key)
+    }
+
     fn logs(&self, name: &Name, lines: usize, stored_filter: Option<&LogFilter>) -> Vec<LogLine> {
         let logs = self.host.logs();
         match stored_filter {

@@ -51,6 +51,9 @@ pub trait Agents: Clone + Send + Sync + 'static {
         deadline: Instant,
     ) -> impl Future<Output = Result<Bytes, RpcFault>> + Send;
 
+    /// Returns `true` if the state of an agent has an idempotency key, and thus answers its retries.
+    fn has_saved_key(&self, name: &Name, key: &str) -> bool;
+
     /// Returns the newest `lines` log lines of an agent, oldest first; blocks while it reads the
     /// disk.
     ///

@@ -305,7 +305,13 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         // With `begun` set, the deadline limits only the wait in the mailbox.
         let message = AgentMessage { begun: Some(execution.begun.clone()), ..message };
         let result = self.shared.agents.call((&name, epoch), message, begin_by).await;
-        execution.finish(result);
+
+        // A saved key goes back together with its state, which a response here would not.
+        if self.shared.agents.has_saved_key(&name, execution.key()) {
+            execution.publish(result);
+        } else {
+            execution.finish(result);
+        }
     }
 
     /// Rejects a request. If the send queue is full, the rejection is dropped, and the peer's call

@@ -635,6 +635,20 @@ async fn call_timeout_can_start_when_the_agent_begins() {
     }
 }
 
+/// The state may have gone back since, and then the change has to be made again.
+#[tokio::test]
+async fn retry_of_a_saved_change_is_left_to_the_state() {
+    let pair = Pair::new();
+    pair.b.agents.run("echo", 1);
+    pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
+
+    for key in ["saved", "other", "saved", "other"] {
+        pair.a.rpc.call(keyed("echo", key)).await.unwrap();
+    }
+
+    assert_eq!(pair.b.agents.keys(), ["saved".into(), "other".into(), "saved".into()]);
+}
+
 #[tokio::test]
 async fn reused_or_oversized_idempotency_key_is_refused() {
     let pair = Pair::new();
@@ -872,6 +886,10 @@ impl Agents for FakeAgents {
                 data: Bytes::new(),
             }),
         }
+    }
+
+    fn has_saved_key(&self, _: &Name, key: &str) -> bool {
+        key == "saved"
     }
 
     fn logs(&self, _: &Name, lines: usize, _: Option<&LogFilter>) -> Vec<LogLine> {

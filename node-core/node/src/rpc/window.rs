@@ -229,6 +229,10 @@ impl KeyWindow {
 }
 
 impl KeyedExecution {
+    pub(super) fn key(&self) -> &str {
+        &self.id.key
+    }
+
     /// Publishes the result to all waiting callers. The result is also stored for retries if the
     /// agent itself responded.
     pub(super) fn finish(mut self, result: Result<Bytes, RpcFault>) {
@@ -258,7 +262,13 @@ impl KeyedExecution {
             let call = AnsweredCall { id: self.id.clone(), answered_at: Instant::now(), len };
             state.answered.push_back(call);
             state.len += len;
-        } else {
+        }
+        self.publish(result);
+    }
+
+    /// Publishes the result to all waiting callers, without storing it.
+    pub(super) fn publish(self, result: Result<Bytes, RpcFault>) {
+        if !self.is_stored {
             // Releases the key before publishing the result, since callers may retry immediately.
             self.window.0.lock().calls.remove(&self.id);
         }

@@ -57,7 +57,7 @@ impl Host {
             let InstanceLookup::Found(agent) = self.table.find(name, epoch) else {
                 return Err(CommitError::Ended);
             };
-            let is_saved = Box::pin(state::save_all(&self.inner, &agent)).await;
+            let is_saved = Box::pin(state::save_all(&agent)).await;
             return if is_saved { Ok(()) } else { Err(CommitError::Ended) };
         }
 

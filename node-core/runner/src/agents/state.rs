@@ -6,7 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_types::agent::{ExitReason, LogStream};
+use covey_types::agent::{ExitReason, LogStream, ProjectHealth};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{
@@ -15,21 +15,13 @@ use crate::{
         agent::{InstanceRuntime, RunningAgent},
         builtin::Builtins,
         host_state::HostInner,
-        state::{Direction, ExportKind, KeyedCall, SavedState},
+        mailbox::ExportKind,
+        state::{Direction, KeyedCall, SavedState},
     },
 };
 
-/// Maximum length in bytes of the reason for a failed export, which is sent to all nodes.
-const MAX_FAULT_LEN: usize = 500;
 /// Delay of an export that no answer waits for. It bounds their cost for a busy subscriber.
 const EXPORT_DELAY: Duration = Duration::from_millis(250);
-
-impl RunningAgent {
-    /// Returns `true` for a program that does not send the changes of its state by itself.
-    pub(super) fn is_asked_for_state(&self) -> bool {
-        matches!(&self.runtime, InstanceRuntime::Process(mailbox) if !mailbox.is_incremental())
-    }
-}
 
 /// Gives a new instance its state and its unfinished notices. Returns `false` if it has to end.
 pub(super) async fn restore(agent: &RunningAgent) -> bool {
@@ -85,17 +77,30 @@ pub(super) async fn follow(host: &HostInner, agent: &RunningAgent, unsent: &[u64
         state.finish_mail(number);
     }
 
+    let mut logged = None;
     loop {
         state.export_due.notified().await;
+        let health = state.health();
+        if let Some(ProjectHealth::Failing(fault)) = health.as_ref().filter(|_| health != logged) {
+            tracing::warn!(agent = %instance.name, fault, "agent exported no state");
+            host.logs.reopen(&instance.name).write(LogStream::Host, fault.clone());
+        }
+        logged = health;
         sleep(EXPORT_DELAY).await;
 
+        // A failure asks for the next export by itself.
+        let _failed = export(agent, state, ExportKind::Running).await;
+        state.save_rest();
         // An export overtakes the notices that still wait.
-        if export(host, agent, state, ExportKind::Running).await.is_err()
-            || !instance.backlog.is_empty()
-        {
+        if !instance.backlog.is_empty() && is_asked_for_state(agent) {
             state.export_due.notify_one();
         }
     }
+}
+
+/// Returns `true` unless the agent is a program that sends the changes of its state by itself.
+fn is_asked_for_state(agent: &RunningAgent) -> bool {
+    !matches!(&agent.runtime, InstanceRuntime::Process(mailbox) if mailbox.is_incremental())
 }
 
 /// Handles a call to a built-in agent, and takes its state along with the call's key.
@@ -114,26 +119,15 @@ pub(super) fn call_builtin(
 }
 
 fn export_builtin(builtin: &Builtins, state: &SavedState) -> Result<(), LocalCallError> {
+    let fault = state.export(u64::MAX, &builtin.state().0, Vec::new()).err();
     state
-        .export(u64::MAX, &builtin.state().0, Vec::new())
-        .map_err(|error| unsaved(&error))
+        .record_export(fault.map(|fault| fault.to_string()))
+        .map_or(Ok(()), Err)
 }
 
-/// Waits until an answer may leave. `needs_export` is `true` if the host has yet to learn what the
-/// call has changed.
-pub(super) async fn release(
-    host: &HostInner,
-    agent: &RunningAgent,
-    state: &SavedState,
-    call: &LocalCall,
-    needs_export: bool,
-) -> Result<(), LocalCallError> {
-    let saved = async {
-        if needs_export {
-            export(host, agent, state, ExportKind::Running).await?;
-        }
-        state.gate.pass().await.map_err(|_unsaved| LocalCallError::Crashed)
-    };
+/// Waits until an answer may leave.
+pub(super) async fn release(state: &SavedState, call: &LocalCall) -> Result<(), LocalCallError> {
+    let saved = async { state.gate.pass().await.map_err(|_unsaved| LocalCallError::Crashed) };
 
     if call.start_signal.is_some() {
         return saved.await;
@@ -144,7 +138,7 @@ pub(super) async fn release(
 }
 
 /// Waits until all that the agent has changed so far is safe, for a response at its own port.
-pub(super) async fn save_all(host: &HostInner, agent: &RunningAgent) -> bool {
+pub(super) async fn save_all(agent: &RunningAgent) -> bool {
     let Some(state) = &agent.instance.state else {
         return false;
     };
@@ -159,7 +153,7 @@ pub(super) async fn save_all(host: &HostInner, agent: &RunningAgent) -> bool {
                 return false;
             }
         }
-    } else if export(host, agent, state, ExportKind::Running).await.is_err() {
+    } else if export(agent, state, ExportKind::Running).await.is_err() {
         return false;
     }
 
@@ -171,15 +165,13 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
     let instance = &agent.instance;
     let deadline = Instant::now() + grace;
 
-    let is_incremental =
-        matches!(&agent.runtime, InstanceRuntime::Process(mailbox) if mailbox.is_incremental());
     if let Some((state, handoff)) = instance.state.as_ref().zip(instance.handoff.as_ref())
-        && !is_incremental
+        && is_asked_for_state(&agent)
         && handoff.hold()
     {
         let last_export = async {
             instance.backlog.emptied().await;
-            export(&host, &agent, state, ExportKind::Final).await
+            export(&agent, state, ExportKind::Final).await
         };
         if !matches!(timeout_at(deadline, last_export).await, Ok(Ok(()))) {
             let text = "stops without a last snapshot: it keeps the state of its last answer";
@@ -192,53 +184,20 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
     instance.stop(deadline.saturating_duration_since(Instant::now()));
 }
 
-/// Takes the whole state from the agent. A failure goes to the agent's log, and makes the agent
-/// unhealthy until an export succeeds.
+/// Takes the whole state from an agent that does not send its changes.
 async fn export(
-    host: &HostInner,
     agent: &RunningAgent,
     state: &SavedState,
     kind: ExportKind,
 ) -> Result<(), LocalCallError> {
-    let export = async {
-        let error = match &agent.runtime {
-            InstanceRuntime::Process(mailbox) if !mailbox.is_incremental() => {
-                match mailbox.export(kind).await {
-                    Ok(()) => {
-                        state.record_fault(None);
-                        return Ok(());
-                    }
-                    Err(error) => error,
-                }
-            }
-            InstanceRuntime::Builtin(builtin) => {
-                let _step = state.atomically();
-                return export_builtin(builtin, state);
-            }
-            InstanceRuntime::Process(_) | InstanceRuntime::Endpoint(_) => return Ok(()),
-        };
-
-        let mut fault = match error {
-            // The call has run, but its change ends with the program.
-            LocalCallError::Stopping | LocalCallError::Crashed => {
-                return Err(LocalCallError::Crashed);
-            }
-            LocalCallError::Agent { message, .. } => message,
-            error => error.to_string(),
-        };
-        fault.truncate(fault.floor_char_boundary(MAX_FAULT_LEN));
-
-        let text = format!("its state cannot be saved: {fault}");
-        if state.record_fault(Some(text.clone())) {
-            tracing::warn!(agent = %agent.instance.name, fault, "agent exported no state");
-            host.logs.reopen(&agent.instance.name).write(LogStream::Host, text);
+    match &agent.runtime {
+        InstanceRuntime::Process(mailbox) if !mailbox.is_incremental() => {
+            mailbox.export(kind).await
         }
-        Err(unsaved(&fault))
-    };
-    state.exports.share(kind, export).await
-}
-
-fn unsaved(cause: &impl std::fmt::Display) -> LocalCallError {
-    let message = format!("the agent's state cannot be saved: {cause}");
-    LocalCallError::agent(LocalCallError::INTERNAL_ERROR, message)
+        InstanceRuntime::Builtin(builtin) => {
+            let _step = state.atomically();
+            export_builtin(builtin, state)
+        }
+        InstanceRuntime::Process(_) | InstanceRuntime::Endpoint(_) => Ok(()),
+    }
 }

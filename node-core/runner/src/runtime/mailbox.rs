@@ -10,6 +10,7 @@
 //! up. The host's own requests, such as exporting the program's state, need no slot.
 
 mod causes;
+mod exports;
 mod notices;
 
 use std::{
@@ -29,12 +30,12 @@ use tokio::{
     time::{sleep_until, timeout_at},
 };
 
-pub(crate) use self::notices::Ending;
-use self::{causes::InnerCalls, notices::Notice};
+use self::{causes::InnerCalls, exports::Exports, notices::Notice};
+pub(crate) use self::{exports::ExportKind, notices::Ending};
 use super::{
     backlog::{Backlog, MailboxSlot, SlotKind},
     json_rpc,
-    state::{ExportKind, KeyedCall, SavedState},
+    state::{KeyedCall, SavedState},
 };
 use crate::call::{LocalCall, LocalCallError};
 
@@ -73,10 +74,13 @@ struct MailboxState {
     saved: Option<Arc<SavedState>>,
     /// `true` if the program sends the changes of its state, and acknowledges notices.
     is_incremental: bool,
+    exports: Exports,
     /// Notices that the program has got and not acknowledged, by their ids.
     notices: BTreeMap<u64, Notice>,
     /// Notices that were still queued when the mailbox closed.
     unsent_notices: Vec<Notice>,
+    /// Idempotency keys of the notices that are queued or not acknowledged.
+    notice_keys: BTreeSet<Arc<str>>,
     has_finished_notices: bool,
     /// Set once the mailbox is closed and no message is in progress.
     is_drained: watch::Sender<bool>,
@@ -140,6 +144,13 @@ impl MailboxWaiter {
             is_export: false,
         }
     }
+
+    fn finish(self, result: Result<Bytes, LocalCallError>) {
+        // The slot is released first, so that it is free for the caller's next call.
+        drop(self.slot);
+        // The caller may have stopped waiting.
+        let _ = self.reply.send(result);
+    }
 }
 
 /// Additional capacity of the channel for lines that take no mailbox slot: requests of the host,
@@ -176,8 +187,10 @@ impl Mailbox {
             unmatched: UnmatchedAnswers::default(),
             saved,
             is_incremental: false,
+            exports: Exports::default(),
             notices: BTreeMap::new(),
             unsent_notices: Vec::new(),
+            notice_keys: BTreeSet::new(),
             has_finished_notices: false,
             is_drained: watch::Sender::new(false),
             oldest_since: Instant::now(),
@@ -243,16 +256,6 @@ impl Mailbox {
             .unwrap_or(Err(LocalCallError::Crashed))
     }
 
-    /// Asks the program for its whole state, which replaces the host's copy.
-    pub(crate) async fn export(&self, kind: ExportKind) -> Result<(), LocalCallError> {
-        let params = if kind == ExportKind::Final {
-            r#"{"final":true}"#
-        } else {
-            ""
-        };
-        self.request(json_rpc::SNAPSHOT, params.as_bytes()).await
-    }
-
     /// Waits until an incremental program has sent all changes that it has made so far.
     pub(crate) async fn flush(&self) -> Result<(), LocalCallError> {
         self.request(json_rpc::FLUSH, &[]).await
@@ -273,21 +276,13 @@ impl Mailbox {
     /// no deadline of its own, because the program's timeout for a message applies to it.
     async fn request(&self, method: &str, params: &[u8]) -> Result<(), LocalCallError> {
         let (reply, response) = oneshot::channel();
-        let is_export = method == json_rpc::SNAPSHOT;
-        let waiter = Box::new(MailboxWaiter { is_export, ..MailboxWaiter::new(reply) });
+        let waiter = Box::new(MailboxWaiter::new(reply));
         self.queue(
             TaskPriority::High,
             QueuedMessage::Call(json_rpc::begin(method, params), waiter),
         )?;
 
-        match response.await {
-            // The parser reports the limit of a call, but a state has a higher one.
-            Ok(Err(LocalCallError::TooBig { size, .. })) => {
-                Err(LocalCallError::TooBig { size, max: AgentState::MAX_LEN })
-            }
-            Ok(result) => result.map(drop),
-            Err(_ended) => Err(LocalCallError::Crashed),
-        }
+        response.await.unwrap_or(Err(LocalCallError::Crashed)).map(drop)
     }
 
     /// Adds a message to the queue, and sends it at once if the program can take it.
@@ -372,7 +367,18 @@ impl Mailbox {
         } else {
             result
         };
-        let result = state.record_answer(id, &mut waiter, result);
+        state.record_answer(&mut waiter, &result);
+
+        let needs_export = waiter.slot.is_some() && state.saved.is_some() && !state.is_incremental;
+        let finished = if waiter.is_export {
+            state.finish_export(id, result);
+            None
+        } else if needs_export {
+            state.hold(waiter, result);
+            None
+        } else {
+            Some((waiter, result))
+        };
 
         if oldest == Some(id) {
             state.oldest_since = Instant::now();
@@ -382,10 +388,9 @@ impl Mailbox {
         state.check_drained();
         drop(state);
 
-        // The slot is released first, so that it is free for the caller's next call.
-        waiter.slot = None;
-        // The caller may have stopped waiting.
-        let _ = waiter.reply.send(result);
+        if let Some((waiter, result)) = finished {
+            waiter.finish(result);
+        }
     }
 
     /// Takes the receiving end of the lines to the program; succeeds once.
@@ -444,10 +449,13 @@ impl Mailbox {
     pub(crate) fn close(&self) {
         let mut state = self.0.lock();
         let Some(lines) = state.lines.take() else { return };
+        state.exports.close();
 
         for message in state.queue.drain() {
             match message {
-                QueuedMessage::Notice(notice) if state.open && state.saved.is_none() => {
+                QueuedMessage::Notice(notice)
+                    if state.open && (state.saved.is_none() || notice.is_event()) =>
+                {
                     // A notification is lost if the program no longer reads its input.
                     let _ = lines.try_send(state.begin_notice(*notice));
                 }
@@ -500,6 +508,7 @@ impl Mailbox {
         let mut state = self.0.lock();
         // If the program never started, nobody took the receiver. Drop it with any waiting lines.
         state.receiver = None;
+        state.exports.abandon();
         let calls = std::mem::take(&mut state.in_progress);
         drop(state);
 
@@ -544,27 +553,31 @@ impl MailboxState {
         let Some(lines) = self.lines.clone() else { return };
 
         while lines.capacity() > 0
-            && let Some(message) = self.queue.begin()
+            && let Some(line) = self.begin_export().or_else(|| self.begin_queued())
         {
-            let line = match message {
-                QueuedMessage::Notice(notice) => self.begin_notice(*notice),
-                QueuedMessage::Call(line, waiter) => {
-                    if let Some(begun) = &waiter.begun {
-                        begun.send_replace(true);
-                    }
-
-                    if self.in_progress.is_empty() {
-                        self.oldest_since = Instant::now();
-                    }
-
-                    self.last_id += 1;
-                    self.in_progress.insert(self.last_id, waiter);
-                    InputLine { bytes: json_rpc::finish(line, self.last_id), slot: None }
-                }
-            };
-
             // The loop's condition has checked that there is room.
             let _ = lines.try_send(line);
         }
+    }
+
+    fn begin_queued(&mut self) -> Option<InputLine> {
+        Some(match self.queue.begin()? {
+            QueuedMessage::Notice(notice) => self.begin_notice(*notice),
+            QueuedMessage::Call(line, waiter) => self.begin_call(line, waiter),
+        })
+    }
+
+    /// Gives a request its id, and returns its whole line.
+    fn begin_call(&mut self, line: Vec<u8>, waiter: Box<MailboxWaiter>) -> InputLine {
+        if let Some(begun) = &waiter.begun {
+            begun.send_replace(true);
+        }
+        if self.in_progress.is_empty() {
+            self.oldest_since = Instant::now();
+        }
+
+        self.last_id += 1;
+        self.in_progress.insert(self.last_id, waiter);
+        InputLine { bytes: json_rpc::finish(line, self.last_id), slot: None }
     }
 }

@@ -18,7 +18,6 @@
 //! When a change is safe: `commit`. Restoring and exporting a state: `agents::state`.
 
 mod document;
-mod exports;
 mod files;
 mod gate;
 mod keys;
@@ -28,7 +27,6 @@ mod writer;
 
 pub use files::read_state;
 pub(crate) use {
-    exports::ExportKind,
     files::StateFiles,
     keys::KeyedCall,
     ledger::{Direction, Mail},

@@ -35,6 +35,8 @@ for line in sys.stdin:
         send(id=ident, error={"code": 1, "message": secret, "data": {"traceback": secret}})
     elif method == "until_shutdown":
         unanswered.append(ident)
+    elif method == "add":
+        state = (state if isinstance(state, list) else []) + [params]
     elif method == "set":
         state = params
         send(id=ident, result=None)

@@ -134,6 +134,38 @@ async fn restart_passes_unhandled_notices_on_in_order() {
 }
 
 #[tokio::test]
+async fn answer_of_a_serial_program_does_not_wait_for_its_next_call() {
+    let mut world = World::new();
+    start_with_state(&mut world, exporting(), None).await;
+    let mut first = Box::pin(call(&world.host, "db", "set", "5"));
+    let mut endless = Box::pin(call(&world.host, "db", "until_shutdown", ""));
+    assert!(futures::poll!(&mut first).is_pending() && futures::poll!(&mut endless).is_pending());
+
+    first.await.unwrap();
+}
+
+#[tokio::test]
+async fn repeated_notice_is_handled_once_even_if_the_first_still_waits() {
+    for (spec, method) in [(list(), "note"), (exporting(), "add")] {
+        let mut world = World::new();
+        start_with_state(&mut world, spec.clone(), None).await;
+        for number in ["1", "2", "2", "1"] {
+            let notice = request(method, number, WAIT_TIMEOUT);
+            let notice = LocalCall { key: Some(number.into()), expects_response: false, ..notice };
+            world.host.call(&name("db"), Epoch(1), notice).await.unwrap();
+        }
+        world.stop("db", WAIT_TIMEOUT);
+        world.exit().await;
+
+        restart(&mut world, spec).await;
+
+        let store = &world.content;
+        eventually("both are handled", || stored(&world, store).contains("[1,2]")).await;
+        assert!(world.host.has_saved_key(&name("db"), "2"));
+    }
+}
+
+#[tokio::test]
 async fn change_that_does_not_fit_is_neither_confirmed_nor_saved() {
     let mut world = World::new();
     start_with_state(&mut world, list(), None).await;

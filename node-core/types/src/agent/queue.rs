@@ -67,15 +67,19 @@ impl<T> MessageQueue<T> {
     /// Removes the next message for delivery, and takes a slot for it if it expects a response.
     /// Returns `None` if the queue is empty, or if that message has to wait for a slot.
     pub fn begin(&mut self) -> Option<T> {
-        let next = self.waiting.first_entry()?;
-        if next.get().expects_response {
-            if self.in_progress >= self.concurrency {
-                return None;
-            }
-            self.in_progress += 1;
+        let (_, next) = self.waiting.first_key_value()?;
+        if next.expects_response && !self.take_slot() {
+            return None;
         }
 
-        Some(next.remove().message)
+        self.waiting.pop_first().map(|(_, next)| next.message)
+    }
+
+    /// Takes a slot for a request that goes ahead of the queue. Returns `false` if none is free.
+    pub fn take_slot(&mut self) -> bool {
+        let is_free = self.in_progress < self.concurrency;
+        self.in_progress += u32::from(is_free);
+        is_free
     }
 
     /// Frees the slot of an answered message.

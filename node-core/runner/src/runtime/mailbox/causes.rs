@@ -1,6 +1,6 @@
 //! What a program does on behalf of a message: changes of its state, and further calls.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
 
@@ -9,6 +9,10 @@ use crate::{
     call::LocalCallError,
     runtime::state::{ChangeCause, KeyedCall},
 };
+
+/// Least time for which a key outlasts its answer. The deadline of a task is only that for its
+/// beginning, and its next attempt may follow a failover.
+const RETRY_TIME: Duration = Duration::from_mins(1);
 
 /// How often a handler has made each request, by its digest.
 pub(super) type InnerCalls = BTreeMap<[u8; 32], u32>;
@@ -22,7 +26,7 @@ impl Mailbox {
             return ChangeCause { call: KeyedCall::of(&notice.call), mail: notice.mail };
         }
 
-        let call = state.in_progress.get(&id).and_then(|waiter| waiter.keyed.clone());
+        let call = state.in_progress.get(&id).and_then(|waiter| waiter.unanswered());
         ChangeCause { call, mail: None }
     }
 
@@ -54,36 +58,30 @@ impl Mailbox {
     }
 }
 
+impl MailboxWaiter {
+    /// Returns the key of a call in progress, which must not end before the call does.
+    pub(super) fn unanswered(&self) -> Option<KeyedCall> {
+        Some(self.keyed.clone()?.lasting(KeyedCall::MAX_LIFE))
+    }
+}
+
 impl MailboxState {
-    /// Passes the answer to the request `id` on to the agent's state, if it has one. This must come
-    /// before the program gets its next call. Returns the result for the waiter.
+    /// Passes an answer on to the agent's state, if it has one. This must come before the program
+    /// gets its next call.
     pub(super) fn record_answer(
         &self,
-        id: u64,
         waiter: &mut MailboxWaiter,
-        result: Result<Bytes, LocalCallError>,
-    ) -> Result<Bytes, LocalCallError> {
-        let Some(saved) = &self.saved else { return result };
+        result: &Result<Bytes, LocalCallError>,
+    ) {
+        let Some((saved, call)) = self.saved.as_ref().zip(waiter.keyed.take()) else {
+            return;
+        };
 
-        if waiter.is_export {
-            let others = self.in_progress.values().filter_map(|other| other.keyed.clone());
-            return match saved.export(id, &result?, others.collect()) {
-                Ok(()) => Ok(Bytes::new()),
-                Err(error) => {
-                    Err(LocalCallError::agent(LocalCallError::INTERNAL_ERROR, error.to_string()))
-                }
-            };
+        let call = call.lasting(RETRY_TIME);
+        if self.is_incremental {
+            saved.answer(call, result);
+        } else {
+            saved.answer_before_export(call, result.clone(), self.last_id);
         }
-
-        match waiter.keyed.take() {
-            Some(call) if self.is_incremental => saved.answer(call, &result),
-            Some(call) => saved.answer_before_export(call, result.clone(), self.last_id),
-            None => {}
-        }
-        // A caller that waits asks for the export itself.
-        if !self.is_incremental && waiter.reply.is_closed() {
-            saved.export_due.notify_one();
-        }
-        result
     }
 }

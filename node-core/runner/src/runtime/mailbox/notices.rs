@@ -3,6 +3,9 @@
 //! An incremental program acknowledges each notice when it has handled it. The mailbox keeps the
 //! notice until then, so that it counts against the limits, and can go to the next instance.
 
+use std::sync::Arc;
+
+use bytes::Bytes;
 use serde_json::value::RawValue;
 
 use super::{InnerCalls, InputLine, Mailbox, MailboxState, QueuedMessage};
@@ -11,13 +14,9 @@ use crate::{
     runtime::{
         backlog::{Backlog, MailboxSlot, SlotKind},
         json_rpc,
-        state::{Direction, Mail},
+        state::{Direction, KeyedCall, Mail},
     },
 };
-
-/// Method of the notices about events. They are not passed on, because an agent catches up on events
-/// from its own position, and would get them twice.
-const EVENT_METHOD: &str = "event.message";
 
 /// Notice that the program has not finished.
 #[derive(Debug)]
@@ -29,6 +28,14 @@ pub(super) struct Notice {
     pub(super) has_changed: bool,
     pub(super) inner_calls: InnerCalls,
     slot: Option<MailboxSlot>,
+}
+
+impl Notice {
+    /// Returns `true` for a notice that only this instance can get. The next one may catch up on
+    /// events from its own position, and would get it twice.
+    pub(super) fn is_event(&self) -> bool {
+        &*self.call.method == "event.message"
+    }
 }
 
 /// How a program has ended, for its unfinished notices.
@@ -94,8 +101,10 @@ impl Mailbox {
             }
         }
 
-        for Notice { call, mail, .. } in kept.into_iter().chain(unsent) {
-            if mail.is_none() && &*call.method != EVENT_METHOD {
+        for notice in kept.into_iter().chain(unsent) {
+            if notice.is_event() {
+                lost += 1;
+            } else if let Notice { call, mail: None, .. } = notice {
                 saved.post(Mail {
                     direction: Direction::Incoming,
                     method: call.method.to_string(),
@@ -121,6 +130,10 @@ impl Mailbox {
         mail: Option<u64>,
         slot: Option<MailboxSlot>,
     ) -> Result<(), LocalCallError> {
+        if self.0.lock().is_repetition(&call, mail) {
+            return Ok(());
+        }
+
         let priority = call.priority;
         let notice =
             Notice { call, mail, has_changed: false, inner_calls: InnerCalls::new(), slot };
@@ -130,6 +143,22 @@ impl Mailbox {
 }
 
 impl MailboxState {
+    /// Returns `true` if a notice with the same key waits or has been handled. Otherwise, this one
+    /// counts as waiting from now on.
+    fn is_repetition(&mut self, call: &LocalCall, mail: Option<u64>) -> bool {
+        let (Some(saved), Some(key), Some(_)) = (&self.saved, &call.key, &self.lines) else {
+            return false;
+        };
+
+        let is_repetition = saved.has_key(key)
+            || saved.awaits_export(key)
+            || !self.notice_keys.insert(Arc::clone(key));
+        if is_repetition && let Some(number) = mail {
+            saved.finish_mail(number);
+        }
+        is_repetition
+    }
+
     /// Returns the line that gives a notice to the program.
     pub(super) fn begin_notice(&mut self, notice: Notice) -> InputLine {
         let line = json_rpc::begin_call(&notice.call);
@@ -142,6 +171,10 @@ impl MailboxState {
         // Nothing tells when such a program is done with a notice, or what it has changed.
         if let Some(saved) = &self.saved {
             saved.export_due.notify_one();
+            if let Some(call) = KeyedCall::of(&notice.call) {
+                self.notice_keys.remove(&call.key);
+                saved.answer_before_export(call, Ok(Bytes::new()), self.last_id);
+            }
             notice.mail.inspect(|number| saved.finish_mail(*number));
         }
         InputLine { bytes: json_rpc::finish_notice(line), slot: notice.slot }
@@ -153,6 +186,9 @@ impl MailboxState {
             return false;
         };
 
+        if let Some(key) = &notice.call.key {
+            self.notice_keys.remove(key);
+        }
         if let Some((saved, number)) = self.saved.as_ref().zip(notice.mail) {
             saved.finish_mail(number);
         }

@@ -208,7 +208,11 @@ async fn send(
         None => Ok(()),
     };
 
-    // A request that was held back stays in the mail, in case its changes turn out to be saved.
+    // A program that lives on learns of the failure. Otherwise the request stays in the mail, in
+    // case its changes turn out to be saved.
+    if let Some(number) = mail.filter(|_| saved.is_err() && !instance.is_stopping()) {
+        state.finish_mail(number);
+    }
     saved.map_err(|error| NodeApiError {
         code: NodeApiError::FAILED,
         message: format!("The request is held back, because {error}."),

@@ -74,6 +74,9 @@ struct KeyEntry {
 }
 
 impl KeyedCall {
+    /// Longest time until a deadline. No caller waits for that long.
+    pub(crate) const MAX_LIFE: Duration = Duration::from_hours(24);
+
     /// Returns the identity of a call; `None` if it has no key.
     pub(crate) fn of(call: &LocalCall) -> Option<Self> {
         let key = call.key.clone()?;
@@ -87,6 +90,11 @@ impl KeyedCall {
         hasher.finalize_xof().fill(&mut digest);
 
         Some(Self { key, digest: u64::from_le_bytes(digest), deadline: call.deadline })
+    }
+
+    /// Postpones the deadline, so that the key is kept for at least this long from now.
+    pub(crate) fn lasting(self, time: Duration) -> Self {
+        Self { deadline: self.deadline.max(Instant::now() + time), ..self }
     }
 }
 
@@ -127,8 +135,8 @@ impl KeyTable {
 
     pub(super) fn restore(&mut self, record: KeyRecord) {
         let KeyRecord { key, digest, left_ms, result, error } = record;
-        // A stored file may come from anywhere, and no caller waits for a day.
-        let left = Duration::from_millis(left_ms).min(Duration::from_hours(24));
+        // A stored file may come from anywhere.
+        let left = Duration::from_millis(left_ms).min(KeyedCall::MAX_LIFE);
         let call = KeyedCall { key: key.into(), digest, deadline: Instant::now() + left };
 
         let error = error.map(|StoredError { code, message, data }| {

@@ -15,7 +15,6 @@ use tokio::sync::Notify;
 
 use super::{
     document::PatchError,
-    exports::Exports,
     files::read_ledger,
     gate::OutputGate,
     keys::KeyedCall,
@@ -24,18 +23,20 @@ use super::{
 };
 use crate::call::LocalCallError;
 
+/// Maximum length in bytes of the reason for a failed export, which is sent to all nodes.
+const MAX_FAULT_LEN: usize = 500;
+
 /// State of one instance.
 #[derive(Debug)]
 pub(crate) struct SavedState {
     pub(crate) gate: OutputGate,
-    pub(crate) exports: Exports,
     /// Held for steps that belong into one commit, and locked before `ledger`.
     step: Mutex<()>,
     pub(super) ledger: Mutex<Ledger>,
     pub(super) writer: Mutex<StateWriter>,
     /// Answers of keyed calls whose changes are in no export yet.
     unexported: Mutex<Vec<UnexportedAnswer>>,
-    /// Notified if the state may have changed without an answer, so that an export is due.
+    /// Notified if there is something to save for which no answer waits, or an export has failed.
     pub(crate) export_due: Notify,
     /// Outcome of the latest export; `None` while none has ever failed.
     health: Mutex<Option<ProjectHealth>>,
@@ -61,7 +62,6 @@ impl SavedState {
     pub(crate) fn new() -> Self {
         Self {
             gate: OutputGate::new(),
-            exports: Exports::default(),
             step: Mutex::new(()),
             ledger: Mutex::default(),
             writer: Mutex::default(),
@@ -90,6 +90,16 @@ impl SavedState {
     /// Returns the outcome of a call that must not be executed; `None` if it is new.
     pub(crate) fn recall(&self, call: &KeyedCall) -> Option<Result<Bytes, LocalCallError>> {
         self.ledger.lock().keys.recall(call)
+    }
+
+    /// Returns `true` if this key is saved with the state.
+    pub(crate) fn has_key(&self, key: &str) -> bool {
+        self.ledger.lock().keys.contains(key)
+    }
+
+    /// Returns `true` if the next export saves this key.
+    pub(crate) fn awaits_export(&self, key: &str) -> bool {
+        self.unexported.lock().iter().any(|answer| *answer.call.key == *key)
     }
 
     /// Applies the patch of an incremental program. From then on, its cause is never run again.
@@ -171,9 +181,18 @@ impl SavedState {
         number
     }
 
-    /// Deletes mail that has arrived. No output waits for this, because a repetition is harmless.
+    /// Deletes mail that has arrived. This is saved a moment later: if outputs waited for it, each
+    /// publication of a series would become mail, and need a commit of its own.
     pub(crate) fn finish_mail(&self, number: u64) {
         self.ledger.lock().finish_mail(number);
+        self.export_due.notify_one();
+    }
+
+    /// Has the records saved that no change has taken along.
+    pub(crate) fn save_rest(&self) {
+        if !self.ledger.lock().pending.is_empty() {
+            self.gate.count_change();
+        }
     }
 
     /// Returns the mail in one direction with its numbers, the oldest first.
@@ -186,22 +205,21 @@ impl SavedState {
         self.health.lock().clone()
     }
 
-    /// Records the `fault` of an export, or its success. Returns `true` for the first of a series
-    /// of failures.
-    pub(crate) fn record_fault(&self, fault: Option<String>) -> bool {
+    /// Records the `fault` of an export, or its success. Returns the error for those who wait.
+    pub(crate) fn record_export(&self, fault: Option<String>) -> Option<LocalCallError> {
         let mut health = self.health.lock();
-        let was_failing = matches!(*health, Some(ProjectHealth::Failing(_)));
+        let Some(mut fault) = fault else {
+            *health = health.take().map(|_| ProjectHealth::Ready);
+            return None;
+        };
 
-        match fault {
-            Some(fault) if !was_failing => {
-                *health = Some(ProjectHealth::Failing(fault));
-                true
-            }
-            None if was_failing => {
-                *health = Some(ProjectHealth::Ready);
-                false
-            }
-            Some(_) | None => false,
+        fault.truncate(fault.floor_char_boundary(MAX_FAULT_LEN));
+        if !matches!(*health, Some(ProjectHealth::Failing(_))) {
+            *health = Some(ProjectHealth::Failing(format!("its state cannot be saved: {fault}")));
         }
+        self.export_due.notify_one();
+
+        let message = format!("the agent's state cannot be saved: {fault}");
+        Some(LocalCallError::agent(LocalCallError::INTERNAL_ERROR, message))
     }
 }
