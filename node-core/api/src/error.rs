@@ -222,7 +222,7 @@ pub enum ErrorCode {
         /// Valid values, such as `from 1 to 100`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[ts(optional)]
-        limit: Option<String>,
+        limit: Option<Box<str>>,
     },
     /// The invite link is invalid.
     BadLink { reason: String },
@@ -322,7 +322,7 @@ impl ErrorCode {
     /// Returns the cause for a number that is not from `min` to `max`.
     #[must_use]
     pub fn out_of_range<T: Display>(field: &str, value: T, min: T, max: T) -> Self {
-        let limit = Some(format!("from {min} to {max}"));
+        let limit = Some(format!("from {min} to {max}").into());
         Self::BadValue { field: field.to_owned(), value: value.to_string(), limit }
     }
 }

@@ -160,7 +160,8 @@ async fn repeated_notice_is_handled_once_even_if_the_first_still_waits() {
         restart(&mut world, spec).await;
 
         let store = &world.content;
-        eventually("both are handled", || stored(&world, store).contains("[1,2]")).await;
+        eventually("both are handled", || stored(&world, store).replace(' ', "").contains("[1,2]"))
+            .await;
         assert!(world.host.has_saved_key(&name("db"), "2"));
     }
 }

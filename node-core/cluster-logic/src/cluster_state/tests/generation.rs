@@ -42,7 +42,7 @@ fn second_recovery_from_the_same_state_repeats_no_number() {
 fn surviving_lease_and_variable_do_not_keep_their_old_numbers() {
     let mut state = ClusterState::default();
     let [.., version] = draw_numbers(&mut state);
-    let token = token_of(apply(&mut state, acquire("holder")));
+    let token = token_of(&apply(&mut state, acquire("holder")));
 
     state.begin_generation(NOW);
 
@@ -50,7 +50,7 @@ fn surviving_lease_and_variable_do_not_keep_their_old_numbers() {
     assert_eq!(renewal, Err(CoordinationError::Fenced { lock: door_lock(), token }.into()));
     let waiter = apply(&mut state, acquire("waiter")).unwrap();
     assert!(matches!(waiter, ApplyResponse::Coordination(CoordinationResponse::Queued { .. })));
-    assert!(token_of(apply(&mut state, acquire("holder"))) > NOW.0);
+    assert!(token_of(&apply(&mut state, acquire("holder"))) > NOW.0);
     let variable = state.coordination().variable(&name("mode")).unwrap();
     assert_eq!(variable.writes_since(version + 1_000).0, [&variable.last]);
 }
@@ -58,7 +58,7 @@ fn surviving_lease_and_variable_do_not_keep_their_old_numbers() {
 /// Returns a new task id, fencing token, and version of a variable.
 fn draw_numbers(state: &mut ClusterState) -> [u64; 3] {
     let response = apply(state, TaskCommand::Submit(vec![task()])).unwrap();
-    let token = token_of(apply(state, acquire("passer")));
+    let token = token_of(&apply(state, acquire("passer")));
     apply(state, CoordinationCommand::Release { lock: door_lock(), token }).unwrap();
     let value = "1".to_owned();
     apply(state, CoordinationCommand::Write { variable: name("mode"), value, expected: None })
@@ -76,9 +76,9 @@ fn apply(state: &mut ClusterState, proposal: impl Into<Proposal>) -> ApplyResult
     state.apply(ProposalEntry::new(ONE, Wall(7), proposal))
 }
 
-fn token_of(result: ApplyResult) -> u64 {
+fn token_of(result: &ApplyResult) -> u64 {
     let Ok(ApplyResponse::Coordination(CoordinationResponse::Held { token })) = result else {
         panic!("{result:?}")
     };
-    token
+    *token
 }
