@@ -61,7 +61,7 @@ mod series {
         // Each order of outages, and each order of returns, occurs once. Six seeds in a row have
         // all 36 combinations.
         let orders = orders_of(&[PRIMARY, STANDBY, THIRD]);
-        let returns = orders.iter().cycle().skip(trial.seed() as usize % orders.len());
+        let returns = orders.iter().cycle().skip(usize::try_from(trial.seed() % 6).unwrap());
         let faults = orders
             .iter()
             .zip(returns)

@@ -139,7 +139,7 @@ impl Shared {
                 }
             } else {
                 // Without a key of its own, a caller must not repeat a call that has failed.
-                self.attempt(order as usize, order, None, PATIENT_TIMEOUT);
+                self.attempt(usize::try_from(order).unwrap(), order, None, PATIENT_TIMEOUT);
             }
             hold(PAUSE);
         }
