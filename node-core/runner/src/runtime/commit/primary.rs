@@ -59,6 +59,8 @@ struct LocalCommit {
     snapshot: DataSnapshot,
     /// Keeps the files for the standby, whose fetch may outlast the snapshot.
     pin: Arc<TreePin>,
+    /// Objects that the standby lacks; empty if it has to fetch them.
+    objects: Delta,
 }
 
 /// Serves the barrier of an instance, until shortly after the instance has ended.
@@ -142,7 +144,7 @@ impl Replication for PrimarySteps {
             // failed disk. So a commit that fails here waits for the verdict about the disks.
             let start = Instant::now();
             loop {
-                let result = record(&self.host, &self.agent).await;
+                let result = record(&self.host, &self.agent, self.base.clone()).await;
                 let is_running = self.barrier.read(|now| now.phase) == Phase::Running;
                 if result.is_ok() || !is_running || start.elapsed() > STEP_DOWN_TIMEOUT {
                     return result;
@@ -185,20 +187,9 @@ impl Replication for PrimarySteps {
 
 impl PrimarySteps {
     async fn send(&mut self, standby: NodeId, commit: LocalCommit) -> io::Result<()> {
-        let LocalCommit { primary, snapshot, pin } = commit;
+        let LocalCommit { primary, snapshot, pin, objects } = commit;
         let name = self.agent.instance.name.clone();
-        let start = Instant::now();
-
-        let mut objects = Delta::default();
-        if let Some(base) = self.base.clone() {
-            let tree = Arc::clone(&pin);
-            let delta = self.host.on_disk(move |folders| {
-                folders.content().delta(&base, &tree).map_err(io::Error::other)
-            });
-            objects = delta.await?.unwrap_or_default();
-        }
         let delta_bytes = objects.size();
-        let delta_us = start.elapsed().saturating_micros();
 
         let start = Instant::now();
         let mut tunnel = match self.tunnel.take() {
@@ -226,7 +217,7 @@ impl PrimarySteps {
         self.set_base(Some(pin));
 
         let standby_us = start.elapsed().saturating_micros();
-        tracing::debug!(agent = %name, delta_bytes, delta_us, standby_us, "commit pushed");
+        tracing::debug!(agent = %name, delta_bytes, standby_us, "commit pushed");
         Ok(())
     }
 
@@ -238,13 +229,28 @@ impl PrimarySteps {
 }
 
 /// Takes a commit of the running program, or else returns its last snapshot.
-async fn record(host: &HostInner, agent: &RunningAgent) -> io::Result<LocalCommit> {
+async fn record(
+    host: &HostInner,
+    agent: &RunningAgent,
+    base: Option<Arc<TreePin>>,
+) -> io::Result<LocalCommit> {
     let name = &agent.instance.name;
-    if agent.instance.state.is_some() {
-        host.commit_state(&agent.instance, CommitScope::Awaited).await?;
-        let name = name.clone();
-        return host.on_disk(move |folders| pin_latest(folders, &name)).await;
+    if let Some(state) = &agent.instance.state {
+        // All steps share one blocking task, because waking a thread takes as long as most of them.
+        let _turn = state.commit_turn.lock().await;
+        let (own_name, state) = (name.clone(), Arc::clone(state));
+        let recording = host.on_disk(move |folders| {
+            let is_new = state.commit(folders, &own_name, CommitScope::Awaited)?;
+            Ok((is_new, prepare(folders, &own_name, base.as_deref())))
+        });
+
+        let (is_new, commit) = recording.await?;
+        if is_new {
+            host.report_data(name, DataOutcome::Committed).await;
+        }
+        return commit;
     }
+
     let folder = agent.folder.as_ref().ok_or_else(no_snapshot)?;
 
     let start = Instant::now();
@@ -262,7 +268,7 @@ async fn record(host: &HostInner, agent: &RunningAgent) -> io::Result<LocalCommi
         } else if folders.catalog(&own_name).successor_start().is_none() {
             return Err(no_snapshot());
         }
-        pin_latest(folders, &own_name)
+        prepare(folders, &own_name, base.as_deref())
     });
     let commit = recording.await?;
     let journal_us = start.elapsed().saturating_micros();
@@ -272,8 +278,8 @@ async fn record(host: &HostInner, agent: &RunningAgent) -> io::Result<LocalCommi
     Ok(commit)
 }
 
-/// Pins the latest snapshot of the folder.
-fn pin_latest(folders: &DataFolders, name: &Name) -> io::Result<LocalCommit> {
+/// Pins the latest snapshot of the folder, and collects what it adds to `base`.
+fn prepare(folders: &DataFolders, name: &Name, base: Option<&TreePin>) -> io::Result<LocalCommit> {
     let catalog = folders.catalog(name);
     let folder = catalog.folder.as_ref().ok_or_else(no_snapshot)?;
     let snapshot = catalog.folder_snapshot().ok_or_else(no_snapshot)?.clone();
@@ -282,7 +288,10 @@ fn pin_latest(folders: &DataFolders, name: &Name) -> io::Result<LocalCommit> {
         .content()
         .pin(snapshot.files.content)
         .map_err(io::Error::other)?;
-    Ok(LocalCommit { primary: folder.primary.clone(), snapshot, pin: Arc::new(pin) })
+
+    let delta = base.map_or(Ok(None), |base| folders.content().delta(base, &pin));
+    let objects = delta.map_err(io::Error::other)?.unwrap_or_default();
+    Ok(LocalCommit { primary: folder.primary.clone(), snapshot, pin: Arc::new(pin), objects })
 }
 
 fn no_snapshot() -> io::Error {

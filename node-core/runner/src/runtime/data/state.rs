@@ -19,6 +19,7 @@ impl HostInner {
         scope: CommitScope,
     ) -> io::Result<()> {
         let Some(state) = &instance.state else { return Ok(()) };
+        let _turn = state.commit_turn.lock().await;
         if scope == CommitScope::Awaited && state.has_committed_awaited() {
             return Ok(());
         }

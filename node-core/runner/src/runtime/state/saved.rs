@@ -34,6 +34,8 @@ pub(crate) struct SavedState {
     step: Mutex<()>,
     pub(super) ledger: Mutex<Ledger>,
     pub(super) writer: Mutex<StateWriter>,
+    /// Held around a commit, so that a second one waits without a thread of its own.
+    pub(crate) commit_turn: tokio::sync::Mutex<()>,
     /// Answers of keyed calls whose changes are in no export yet.
     unexported: Mutex<Vec<UnexportedAnswer>>,
     /// Notified if there is something to save for which no answer waits, or an export has failed.
@@ -65,6 +67,7 @@ impl SavedState {
             step: Mutex::new(()),
             ledger: Mutex::default(),
             writer: Mutex::default(),
+            commit_turn: tokio::sync::Mutex::default(),
             unexported: Mutex::default(),
             export_due: Notify::new(),
             health: Mutex::default(),
