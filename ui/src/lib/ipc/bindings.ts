@@ -587,7 +587,7 @@ replicas: number,
  */
 class: PartitionClass, 
 /**
- * State transfer on a move.
+ * State that the agent keeps, also on other nodes.
  */
 handoff: Handoff, group: SupervisionGroup | null, depends_on: Array<Dependency>, 
 /**
@@ -13936,4 +13936,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: 1aec29205241d2ae
+// Checksum of this file and its sources: a621abfdcc29b732
