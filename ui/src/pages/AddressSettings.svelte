@@ -10,15 +10,15 @@
   import { adminAdvice } from "$features/address/status";
   import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { isOnOtherDevice } from "$lib/state/link.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { virtualAddresses } from "$lib/state/virtualAddresses.svelte";
 
   const { status, fault } = $derived(virtualAddresses);
   const address = $derived(status?.addresses.find(({ stack }) => stack === null));
   const reason = $derived(
-    isOnOtherDevice() || cluster.status?.role !== "admin"
-      ? adminAdvice(cluster.nodes)
-      : adminReason(),
+    cluster.status?.role === "admin"
+      ? (deviceReason() ?? adminReason())
+      : adminAdvice(cluster.nodes),
   );
 
   $effect(() => virtualAddresses.follow());

@@ -35,13 +35,15 @@
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
   import { problemsOnPage } from "$lib/format/problem";
   import { strategyOf } from "$lib/format/volumes";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
-  import { isOnOtherDevice, link } from "$lib/state/link.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
+  import { link } from "$lib/state/link.svelte";
   import { manageFault } from "$lib/state/management";
   import { Place } from "$lib/state/place";
+  import { privateSentence } from "$lib/state/privacy";
   import { go, inspect, listHref, route, setQuery } from "$lib/state/route.svelte";
   import { openModel } from "$lib/state/ui.svelte";
 
@@ -81,13 +83,14 @@
     agent !== undefined && !acceptsMessages(agent.runtime) && servesMcp(agent),
   );
   const spec = $derived(specResult?.ok ? specResult.value : undefined);
+  const isRedacted = $derived(spec?.redacted === true);
   const hasState = $derived(spec?.handoff.state ?? false);
   const keepsData = $derived(hasState || Boolean(spec?.data));
   const hasData = $derived(!hasReplicas && keepsData);
   const hasTerminal = $derived(
     agent !== undefined &&
       !["builtin", "endpoint"].includes(agent.runtime.kind) &&
-      !isOnOtherDevice(),
+      deviceReason() === null,
   );
   const compose = $derived(agent?.runtime.kind === "project" ? agent.runtime.document : undefined);
   const tabs = $derived([
@@ -115,14 +118,12 @@
   /** Changes with each new instance and each new version, which reloads the specification. */
   const instanceKey = $derived(agent && `${specName} ${agent.since ?? ""} ${agent.updated ?? ""}`);
   const strategy = $derived(spec && strategyOf(spec.placement, agent?.unprotected, spec.runtime));
-  const specReason = $derived(
-    specResult === undefined
-      ? "Loading the specification…"
-      : specResult.ok
-        ? null
-        : specResult.text,
-  );
-  const reason = $derived(operatorReason() ?? specReason);
+  const specReason = $derived.by(() => {
+    if (specResult === undefined) return "Loading the specification…";
+    if (!specResult.ok) return specResult.text;
+    return isRedacted ? privateSentence("how it is started") : null;
+  });
+  const reason = $derived(adminReason() ?? specReason);
   const editReason = $derived(
     reason ?? (spec?.runtime.kind === "endpoint" ? "The server runs by itself." : null),
   );
@@ -190,7 +191,7 @@
     now={now()}
     {nodeName}
     computer={cluster.self?.name ?? "this computer"}
-    reason={operatorReason()}
+    reason={adminReason()}
   />
 {/snippet}
 
@@ -216,7 +217,7 @@
           agents={group.agents}
           {strategy}
           nodes={cluster.nodes}
-          reason={operatorReason()}
+          reason={adminReason()}
           actions={handlers}
         />
         {#if compose}<Button
@@ -232,7 +233,7 @@
             name={id}
             {reason}
             isStack={compose !== undefined}
-            onduplicate={openDuplicate}
+            onduplicate={compose || isRedacted ? undefined : openDuplicate}
             onremove={handlers.remove}
           />
         {/if}
@@ -248,7 +249,7 @@
       <div hidden={tab !== "logs"}>
         <Section title="Terminal" card>
           {#key id}
-            <Terminal agents={group.agents} {nodeName} reason={operatorReason()} />
+            <Terminal agents={group.agents} {nodeName} reason={adminReason()} />
           {/key}
         </Section>
       </div>
@@ -279,7 +280,7 @@
       </div>
       <!-- Problems usually lead to the log, so they must not push it off the screen. -->
       {@render problems(group)}
-    {:else if tab === "compose"}
+    {:else if tab === "compose" && !isRedacted}
       {#key specName}<ComposeText name={specName} />{/key}
       <Folded label="How it runs" open={requested === "settings"}>
         <Specification {agent} {spec} {nodeName} />
@@ -300,7 +301,7 @@
       {/if}
     {:else if tab === "data"}
       {#if spec?.data}<SyncReplication {agent} {spec} {reason} />{/if}
-      {#if (agent.replication || agent.unattended) && !cluster.alone && operatorReason() === null}
+      {#if (agent.replication || agent.unattended) && !cluster.alone && adminReason() === null}
         {const host = $derived(cluster.nodeById.get(agent.node ?? agent.pin ?? ""))}
         <Unattended
           target={{ agent: specName }}
@@ -310,20 +311,19 @@
       {/if}
       {@render snapshots("all")}
     {:else if tab === "versions"}
-      <Versions
-        name={specName}
-        hasData={keepsData}
-        now={now()}
-        {nodeName}
-        reason={operatorReason()}
-      />
+      <Versions name={specName} hasData={keepsData} now={now()} {nodeName} reason={adminReason()} />
+      {#if isRedacted}
+        <p class="quiet">{privateSentence("changes of its command and variables")}</p>
+      {/if}
       <AgentActivity {group} {nodeName} />
-    {:else if tab === "settings"}
+    {:else if tab === "settings" || tab === "compose"}
       <Section title="How it runs" card>
         {#snippet tools()}
-          <Button small reason={editReason} onclick={edit}>
-            {isCopy ? `Edit ${specName}` : "Edit"}
-          </Button>
+          {#if !isRedacted}
+            <Button small reason={editReason} onclick={edit}>
+              {isCopy ? `Edit ${specName}` : "Edit"}
+            </Button>
+          {/if}
         {/snippet}
         <Specification {agent} {spec} {nodeName} />
       </Section>
@@ -334,7 +334,7 @@
           copies={group.agents}
           computers={cluster.nodes.filter(({ state }) => state === "alive").length}
           {nodeName}
-          reason={operatorReason()}
+          reason={adminReason()}
           onconnect={remedies.connect}
         />
       {:else}
@@ -353,7 +353,7 @@
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
-      {#if compose?.file && compose.node && manageFault(compose.node) === null && operatorReason() === null}
+      {#if compose?.file && compose.node && manageFault(compose.node) === null && adminReason() === null}
         <FileDifference name={specName} revision={compose.parts.join()} />
       {/if}
       <Leftovers origin={id} />
@@ -363,7 +363,7 @@
     <h1>{id}</h1>
     <p>
       No agent has this name now. Its snapshots stay until you discard them.
-      <Button small reason={operatorReason()} onclick={() => commands.undoRemoval(removedName)}>
+      <Button small reason={adminReason()} onclick={() => commands.undoRemoval(removedName)}>
         Bring {removedName} back
       </Button>
     </p>

@@ -28,7 +28,7 @@
     statusOf,
   } from "$lib/format/agent";
   import { count, pluralize } from "$lib/format/number";
-  import { keysFor, operatorReason, perform } from "$lib/state/actions";
+  import { adminReason, keysFor, perform } from "$lib/state/actions";
   import { followWeeks } from "$lib/state/availability.svelte";
   import { followCalls } from "$lib/state/calls.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -198,7 +198,7 @@
         {/if}
         <Button
           look="primary"
-          reason={operatorReason()}
+          reason={adminReason()}
           data-keys={keysFor("agent.start")}
           onclick={() => perform("agent.start")}
         >
@@ -209,13 +209,13 @@
     <MarkedAgents
       marked={markedGroups}
       nodes={cluster.nodes}
-      reason={operatorReason()}
+      reason={adminReason()}
       onall={() => (markedIds = new Set(matchingGroups.map(({ id }) => id)))}
       onclear={() => (markedIds = new Set())}
       onrelease={(stacks) => (released = stacks)}
     />
     {#if cluster.agentsLoaded && groups.length === 0}
-      <FirstAgent reason={operatorReason()} onchoose={openCreate} />
+      <FirstAgent reason={adminReason()} onchoose={openCreate} />
     {:else if cluster.agentsLoaded && matchingGroups.length === 0}
       <Empty
         title="No matching agents"

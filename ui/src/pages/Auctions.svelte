@@ -25,7 +25,7 @@
   import { kindLabel } from "$lib/format/auction";
   import { formatAccount, biddersOf, describePurpose } from "$lib/format/market";
   import { targetName } from "$lib/format/reservation";
-  import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
+  import { adminReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { market } from "$lib/state/market.svelte";
@@ -171,7 +171,7 @@
           {#if view === "auctions"}
             <Button
               look="primary"
-              reason={operatorReason() ?? deviceReason()}
+              reason={adminReason() ?? deviceReason()}
               aria-haspopup="dialog"
               onclick={() => (dialog = "reserve")}
             >
@@ -229,7 +229,7 @@
           text="Keep a computer and its models to yourself for a few hours. It’s free, unless someone else wants the same time: then an auction decides."
         >
           <Button
-            reason={operatorReason() ?? deviceReason()}
+            reason={adminReason() ?? deviceReason()}
             aria-haspopup="dialog"
             onclick={() => (dialog = "reserve")}
           >

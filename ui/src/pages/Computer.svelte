@@ -26,7 +26,7 @@
   import { foldOf } from "$lib/format/fold";
   import { canWake, DISK_STATES, isReachable, NODE_STATES } from "$lib/format/node";
   import { formatDateTime, span } from "$lib/format/time";
-  import { adminReason, operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { agentsOf, cluster } from "$lib/state/cluster.svelte";
   import { cordonNode, drainNode, stopNode, wakeNode } from "$lib/state/commands";
@@ -108,22 +108,16 @@
           />
         </div>
         {#if canWake(node.state)}
-          <Button small reason={operatorReason()} onclick={() => wakeNode(id, node.name)}>
-            Wake
-          </Button>
+          <Button small reason={adminReason()} onclick={() => wakeNode(id, node.name)}>Wake</Button>
         {/if}
-        <Button
-          small
-          reason={operatorReason() ?? deviceReason()}
-          onclick={() => (dialog = "reserve")}
-        >
+        <Button small reason={adminReason() ?? deviceReason()} onclick={() => (dialog = "reserve")}>
           Reserve…
         </Button>
         <Button small onclick={() => (dialog = "log")}>Log</Button>
         <NodeActions
           {node}
           {basis}
-          reason={operatorReason()}
+          reason={adminReason()}
           {nodeName}
           actions={{ cordon: cordonNode, drain: drainNode }}
         />
@@ -165,7 +159,7 @@
         {#if hostedAgents.length > 0 || node.drill}
           <Section title="If {node.name} were lost" card>
             <WhatIf node={id} {basis} {nodeName} />
-            <Drill {node} reason={operatorReason()} />
+            <Drill {node} reason={adminReason()} />
           </Section>
         {/if}
         <Section title="History" card><ComputerCharts node={id} /></Section>
@@ -188,7 +182,7 @@
     </div>
   </div>
   {#if dialog === "log"}
-    <NodeLog {node} reason={operatorReason()} onclose={() => (dialog = undefined)} />
+    <NodeLog {node} reason={adminReason()} onclose={() => (dialog = undefined)} />
   {:else if dialog === "reserve"}
     <Reserve computer={id} onclose={() => (dialog = undefined)} />
   {:else if dialog === "rename"}

@@ -8,7 +8,7 @@
   import Labels from "$features/pairing/Labels.svelte";
   import ManagementSwitch from "$features/pairing/ManagementSwitch.svelte";
   import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { labelNode, setHome, setPortable, setPrograms } from "$lib/state/commands";
   import { manageFault, mayManage } from "$lib/state/management";
@@ -33,7 +33,7 @@
     </p>
   </Section>
 {/if}
-{#if !cluster.alone && operatorReason() === null}
+{#if !cluster.alone && adminReason() === null}
   <Unattended target={{ node: node.id }} on={node.unattended === true} />
 {/if}
 {#if fault === null}

@@ -16,7 +16,7 @@
   import Rebalance from "$features/rebalance/Rebalance.svelte";
   import { describeBehind } from "$lib/format/node";
   import { count } from "$lib/format/number";
-  import { adminReason, operatorReason, perform } from "$lib/state/actions";
+  import { adminReason, perform } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { dial, join } from "$lib/state/commands";
@@ -146,7 +146,7 @@
         fault={rebalance.fault}
         nodes={cluster.nodes}
         now={now()}
-        reason={operatorReason()}
+        reason={adminReason()}
         {nodeName}
         actions={{ start: startRebalance, steer: steerRebalance, read: () => rebalance.read() }}
         onclose={() => setQuery({ show: null })}

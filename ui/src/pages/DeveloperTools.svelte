@@ -16,7 +16,7 @@
   import { agentRows, groupSentence, groupStatus, nameRow } from "$lib/format/coordination";
   import { count } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
-  import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
+  import { adminReason, workerReason } from "$lib/state/actions";
   import { coordination } from "$lib/state/coordination.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import {
@@ -36,7 +36,7 @@
 
   const view = $derived(coordination.view);
   const isWorker = $derived(workerReason() === null);
-  const isOperator = $derived(operatorReason() === null);
+  const isAdmin = $derived(adminReason() === null);
   const nodeName = (id: string) => cluster.nodeName(id);
   const exclusiveAgentRows = $derived(
     (view?.locks ?? [])
@@ -72,7 +72,7 @@
             <Recover
               cluster={cluster.status?.cluster_name ?? view.group.cluster}
               {nodeName}
-              permitted={adminReason() === null}
+              permitted={isAdmin}
               basis={`${view.group.voters_reachable} ${view.group.last}`}
               onread={readRecovery}
               onrecover={recoverGroup}
@@ -84,7 +84,7 @@
             kind="lock"
             locks={view.locks}
             {nodeName}
-            permitted={isOperator}
+            permitted={isAdmin}
             onrevoke={revokeLease}
           />
         </Section>
@@ -119,7 +119,7 @@
             kind="election"
             locks={view.locks}
             {nodeName}
-            permitted={isOperator}
+            permitted={isAdmin}
             onrevoke={revokeLease}
           />
         </Section>
@@ -128,7 +128,7 @@
             kind="semaphore"
             locks={view.locks}
             {nodeName}
-            permitted={isOperator}
+            permitted={isAdmin}
             onrevoke={revokeLease}
           />
         </Section>
@@ -163,7 +163,7 @@
           <Barriers
             barriers={view.barriers}
             {nodeName}
-            permitted={isOperator}
+            permitted={isAdmin}
             onbreak={({ name, round }) => breakBarrier(name, round)}
           />
         </Section>
@@ -181,7 +181,7 @@
               nodeName(by),
               count(version),
             ])}
-            actions={isOperator && decisions.length > 0 ? reopen : undefined}
+            actions={isAdmin && decisions.length > 0 ? reopen : undefined}
             what="No decisions yet. The first proposed answer is final:"
             hint="covey coordination decision propose QUESTION ANSWER"
           />

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import ModelOffers from "$features/models/ModelOffers.svelte";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
 
   type Props = {
@@ -20,7 +20,7 @@
   <Section title="Models on this computer, not shared yet" card>
     <ModelOffers
       {offers}
-      reason={operatorReason()}
+      reason={adminReason()}
       onshare={(offer, key) => models.share(offer, key)}
     />
   </Section>

@@ -3,7 +3,7 @@
   import Section from "$design/Section.svelte";
   import Gates from "$features/guard/Gates.svelte";
   import Rates from "$features/guard/Rates.svelte";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { guard } from "$lib/state/guard.svelte";
 
@@ -16,7 +16,7 @@
       gates={guard.view.gates}
       atOnce={guard.view.concurrency}
       nodeName={(id) => cluster.nodeName(id)}
-      reason={operatorReason()}
+      reason={adminReason()}
       onreset={(name) => void guard.reset(name)}
     />
   {:else}
@@ -27,7 +27,7 @@
   <Section title="Rate limits" card>
     <Rates
       rates={guard.view.rates}
-      reason={operatorReason()}
+      reason={adminReason()}
       onreset={(operation, actor) => void guard.resetRate(operation, actor)}
     />
   </Section>

@@ -28,7 +28,7 @@
   import FoundStacks from "$features/stacks/FoundStacks.svelte";
   import { foldNotable } from "$lib/format/fold";
   import { splitSummary } from "$lib/format/summary";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { recentStrips } from "$lib/state/availability.svelte";
   import { backup } from "$lib/state/backup.svelte";
   import { checklist } from "$lib/state/checklist.svelte";
@@ -102,12 +102,12 @@
   }
 </script>
 
-{#snippet firstAgent()}<FirstAgent reason={operatorReason()} onchoose={openCreate} />{/snippet}
+{#snippet firstAgent()}<FirstAgent reason={adminReason()} onchoose={openCreate} />{/snippet}
 
 {#snippet steps()}
   <Checklist>
     {#snippet discovery()}{#if finding}<Checks checks={[finding]} />{/if}{/snippet}
-    {#snippet drill(node)}<Drill {node} reason={operatorReason()} />{/snippet}
+    {#snippet drill(node)}<Drill {node} reason={adminReason()} />{/snippet}
   </Checklist>
 {/snippet}
 

@@ -39,7 +39,6 @@
       {request}
       now={now()}
       reason={adminReason()}
-      newcomer={cluster.status?.default_role ?? "operator"}
       {programs}
       onprograms={commands.setPrograms}
       onaccept={(role) => commands.accept(request.node, role, request.name)}

@@ -3,7 +3,7 @@
   import Section from "$design/Section.svelte";
   import OwnRules from "$features/problems/OwnRules.svelte";
   import SettingList from "$features/settings/SettingList.svelte";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { limits } from "$lib/state/problems.svelte";
   import { settings } from "$lib/state/settings.svelte";
@@ -30,7 +30,7 @@
   <OwnRules
     rules={limits.rules}
     {names}
-    reason={operatorReason()}
+    reason={adminReason()}
     onchange={(edit) => limits.change(edit)}
   />
 </Section>

@@ -8,7 +8,7 @@
   import Members from "$features/pairing/Members.svelte";
   import Succession from "$features/pairing/Succession.svelte";
   import SetSecret from "$features/secrets/SetSecret.svelte";
-  import { adminReason, operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { archives } from "$lib/state/archives.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -44,7 +44,6 @@
   <Section title="Invites" card>
     <Invites
       invites={cluster.pairing.invites}
-      newcomer={cluster.status?.default_role ?? "operator"}
       now={now()}
       reason={adminReason()}
       oncreate={commands.createInvite}
@@ -67,7 +66,7 @@
     <ClusterArchives
       archives={archives.rows}
       now={now()}
-      reason={operatorReason()}
+      reason={adminReason()}
       onread={commands.readArchive}
       onreplay={commands.replayArchive}
     />

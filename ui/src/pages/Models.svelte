@@ -22,7 +22,7 @@
   import { servesMcp } from "$lib/format/agent";
   import { foldOf } from "$lib/format/fold";
   import { chatModels, modelsUrl, servesModels } from "$lib/format/model";
-  import { operatorReason, workerReason } from "$lib/state/actions";
+  import { adminReason, workerReason } from "$lib/state/actions";
   import { assistants } from "$lib/state/assistants.svelte";
   import { chat } from "$lib/state/chat.svelte";
   import { now } from "$lib/state/clock.svelte";
@@ -54,10 +54,10 @@
 
 <Dossier title="Models" lead="Language models and tools, shared by all your computers.">
   {#snippet actions()}
-    <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "share")}>
+    <Button reason={adminReason()} aria-haspopup="dialog" onclick={() => (form = "share")}>
       Share a model server
     </Button>
-    <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "hosted")}>
+    <Button reason={adminReason()} aria-haspopup="dialog" onclick={() => (form = "hosted")}>
       Add a hosted API
     </Button>
   {/snippet}
@@ -95,15 +95,15 @@
   {#snippet side()}
     {#if servers.length > 0}
       <Section title="Servers and APIs" card>
-        <ModelServers {servers} models={modelRows} {nodeName} reason={operatorReason()} />
+        <ModelServers {servers} models={modelRows} {nodeName} reason={adminReason()} />
       </Section>
     {/if}
     {#if modelRows.length > 0 || aliases.length > 0}
-      <ModelAliases {aliases} models={usable.choices} reason={operatorReason()} />
+      <ModelAliases {aliases} models={usable.choices} reason={adminReason()} />
     {/if}
     <Section title="Tools" card>
       {#snippet tools()}
-        <Button small reason={operatorReason()} onclick={() => openSheet("create")}>Add…</Button>
+        <Button small reason={adminReason()} onclick={() => openSheet("create")}>Add…</Button>
       {/snippet}
       {#if !hasToolServers}
         <p class="quiet">
@@ -140,12 +140,7 @@
     </Section>
     <Section title="Keys for other devices" card>
       {#snippet tools()}
-        <Button
-          small
-          reason={operatorReason()}
-          aria-haspopup="dialog"
-          onclick={() => (form = "key")}
-        >
+        <Button small reason={adminReason()} aria-haspopup="dialog" onclick={() => (form = "key")}>
           New key…
         </Button>
       {/snippet}

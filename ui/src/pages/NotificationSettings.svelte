@@ -6,7 +6,7 @@
   import MailServerForm from "$features/settings/MailServerForm.svelte";
   import NotificationTargets from "$features/settings/NotificationTargets.svelte";
   import { describeDuration } from "$lib/format/setting";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { appSwitches } from "$lib/state/device.svelte";
   import { settings } from "$lib/state/settings.svelte";
 
@@ -21,7 +21,7 @@
   window is closed. You get one message when a problem begins, and one when it is over.
   {#if delay}For most problems, Covey waits {describeDuration(delay)} before it notifies you.{/if}
 </p>
-<NotificationTargets reason={operatorReason()} />
+<NotificationTargets reason={adminReason()} />
 {#if appSwitches().length > 1}
   <Section title="On this desktop" card>
     <AppSwitches switches={appSwitches().slice(1)} note="Shown on this computer only." />
@@ -30,7 +30,7 @@
 {#if mailServer !== undefined}
   <Section title="Mail server" card>
     {#if showsMailForm || usesEmail || mailServer !== ""}
-      {#key mailServer}<MailServerForm saved={mailServer} reason={operatorReason()} />{/key}
+      {#key mailServer}<MailServerForm saved={mailServer} reason={adminReason()} />{/key}
     {:else}
       <p class="quiet">
         Only needed for email.

@@ -25,7 +25,7 @@
     type SessionPreset,
     stateMark,
   } from "$lib/format/session";
-  import { operatorReason, workerReason } from "$lib/state/actions";
+  import { adminReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { models } from "$lib/state/models.svelte";
@@ -118,7 +118,7 @@
       session={selectedSession}
       {nodeName}
       exported={id === FILE_ROUTE_ID}
-      permitted={id !== FILE_ROUTE_ID && (operatorReason() ?? deviceReason()) === null}
+      permitted={id !== FILE_ROUTE_ID && (adminReason() ?? deviceReason()) === null}
       oncancel={() => sessions.cancel(selectedSession.row.id)}
       onrate={(...rating) => sessions.assess(selectedSession.row.id, ...rating)}
       onrepeat={startReason === null &&

@@ -3,7 +3,7 @@
   import Confirm from "$design/Confirm.svelte";
   import Section from "$design/Section.svelte";
   import Versions from "$features/settings/Versions.svelte";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { settings } from "$lib/state/settings.svelte";
@@ -14,7 +14,7 @@
     <Confirm
       action="Reset all settings"
       sentence="Returns every setting to its default, and removes your own rules and notification addresses. You can undo this."
-      reason={operatorReason()}
+      reason={adminReason()}
       onconfirm={() => settings.reset()}
     >
       Reset all…
@@ -24,7 +24,7 @@
     versions={settings.versions}
     now={now()}
     nodeName={(id) => cluster.nodeName(id)}
-    reason={operatorReason()}
+    reason={adminReason()}
     onrollback={(to) => settings.rollBack(to)}
   />
   {#each settings.view?.unknown ?? [] as { key, value }, index (index)}

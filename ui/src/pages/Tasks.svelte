@@ -7,7 +7,7 @@
   import TaskTable from "$features/balancer/TaskTable.svelte";
   import { count } from "$lib/format/number";
   import { STUCK_LABELS } from "$lib/format/task";
-  import { operatorReason, workerReason } from "$lib/state/actions";
+  import { adminReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { tasks } from "$lib/state/tasks.svelte";
 
@@ -76,7 +76,7 @@
     <div class="room" tabindex="0" role="group" aria-label="Newest tasks">
       <TaskTable
         tasks={recentTasks}
-        reason={operatorReason()}
+        reason={adminReason()}
         oncancel={(task) => tasks.cancel(task)}
       />
     </div>
@@ -87,7 +87,7 @@
   <Section title="How tasks are shared out" card>
     <Strategy
       {balance}
-      reason={operatorReason()}
+      reason={adminReason()}
       preview={(queue, strategy, burst) => tasks.preview(queue, strategy, burst)}
       onchoose={(queue, strategy, label) => tasks.choose(queue, strategy, label)}
     />

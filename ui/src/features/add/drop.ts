@@ -1,7 +1,7 @@
 // Choice of the form for files that were dropped on the window.
 
 import { entryFile } from "$lib/format/program";
-import { operatorReason } from "$lib/state/actions";
+import { adminReason } from "$lib/state/actions";
 import { notifyError } from "$lib/state/commands";
 import type { Dropped } from "$lib/state/files.svelte";
 import { identifyFile, importFileOf, isStackText, UNREADABLE_DROP } from "$lib/state/import";
@@ -23,7 +23,7 @@ const SERVICE_FILES = [
 export async function openDropped(items: readonly Dropped[]): Promise<void> {
   const [item] = items;
   if (item === undefined) return;
-  const reason = operatorReason();
+  const reason = adminReason();
   if (reason !== null) return notify("bad", reason);
 
   const place = new Place();

@@ -64,7 +64,7 @@ test("cluster needs a stationary admin that runs Linux", () => {
   const mac = { os: "macos", role: "admin" } as const;
 
   expect(holderReason([mac])).toContain("Raspberry Pi");
-  expect(holderReason([mac, { os: "linux", role: "operator" }])).toContain("admin");
+  expect(holderReason([mac, { os: "linux", role: "worker" }])).toContain("admin");
   expect(holderReason([{ os: "linux", role: "admin", portable: true }])).toContain("portable");
   expect(holderReason([mac, { os: "linux", role: "admin" }])).toBeNull();
 });

@@ -15,6 +15,7 @@
   import { formatDateTime, timeOfDay } from "$lib/format/time";
   import { readLogs } from "$lib/state/commands";
   import { isStart, positionOf, readRuns, readWholeLog } from "$lib/state/logs";
+  import { privateSentence } from "$lib/state/privacy";
   import { route } from "$lib/state/route.svelte";
   import { saveFile } from "$lib/state/save";
   import { Topic } from "$lib/state/topic.svelte";
@@ -123,7 +124,9 @@
   }
 </script>
 
-{#if topic.loaded && topic.rows.length === 0 && fetchedLines === undefined}
+{#if topic.isRefused}
+  <p class="quiet">{privateSentence("its log")}</p>
+{:else if topic.loaded && topic.rows.length === 0 && fetchedLines === undefined}
   <p class="quiet">
     No logs yet. {hasMessages ? "Programs log to standard error." : ""}
   </p>

@@ -11,7 +11,8 @@
     /** Reason why this node may not change agents. */
     reason: string | null;
     isStack: boolean;
-    onduplicate: () => unknown;
+    /** Without it, the menu offers no duplicate. */
+    onduplicate: (() => unknown) | undefined;
     onremove: () => unknown;
   };
   const { name, reason, isStack, onduplicate, onremove }: Props = $props();
@@ -34,7 +35,7 @@
   {/snippet}
   {#snippet body({ close })}
     <div>
-      {#if !isStack}
+      {#if onduplicate}
         <Button
           {reason}
           onclick={() => {

@@ -6,6 +6,7 @@
   import { accessOf, standaloneService } from "$lib/format/project";
   import { span } from "$lib/format/time";
   import type { AgentSpec, AgentView } from "$lib/ipc/bindings";
+  import { privateSentence } from "$lib/state/privacy";
   import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
   import { listeningPorts } from "./container";
@@ -23,24 +24,28 @@
   const runtime = $derived(agent.runtime);
   const container = $derived(standaloneService(runtime));
   const access = $derived(container ? accessOf(container) : []);
-  const variables = $derived(spec ? draftOf(spec).variables : []);
+  /** A redacted specification keeps fragments for placement, which would read as the whole. */
+  const isRedacted = $derived(spec?.redacted === true);
+  const variables = $derived(spec && !isRedacted ? draftOf(spec).variables : []);
 </script>
 
 <Properties>
   {#if container}
     <dt>Image</dt>
     <dd><code>{container.image}</code></dd>
-    <dt>Command</dt>
-    <dd>
-      {#if container.command.length > 0}
-        <code>{container.command.join(" ")}</code>
-      {:else}
-        The image's default
-      {/if}
-    </dd>
+    {#if !isRedacted}
+      <dt>Command</dt>
+      <dd>
+        {#if container.command.length > 0}
+          <code>{container.command.join(" ")}</code>
+        {:else}
+          The image's default
+        {/if}
+      </dd>
+    {/if}
   {:else if runtime.kind === "project"}
     <ServiceProperties project={runtime} />
-  {:else}
+  {:else if !isRedacted}
     <dt>Command</dt>
     <dd>
       {#if runtime.kind === "builtin"}
@@ -51,6 +56,10 @@
         <code>{runtime.command.join(" ")}</code>
       {/if}
     </dd>
+  {/if}
+  {#if isRedacted}
+    <dt>Started with</dt>
+    <dd class="quiet">{privateSentence("its command, variables and health checks")}</dd>
   {/if}
   {#if container && container.volumes.length > 0}
     <dt>Volumes</dt>
@@ -77,12 +86,13 @@
     {/if}
   {/if}
   {#each listeningPorts(agent) as { name, number, protocol, health } (name)}
+    {const path = $derived(isRedacted ? null : health.path)}
     <dt>{protocol === "tcp" ? "TCP port" : "HTTP port"}</dt>
     <dd>
-      {number ?? "Automatic"}{health.path === null ? "" : `, health check at ${health.path}`}
+      {number ?? "Automatic"}{path === null ? "" : `, health check at ${path}`}
     </dd>
   {/each}
-  {#if runtime.kind === "program" && runtime.files.length > 0}
+  {#if runtime.kind === "program" && runtime.files.length > 0 && !isRedacted}
     <dt>Files</dt>
     <dd>{@render lines(runtime.files.map(({ path }) => path))}</dd>
   {/if}

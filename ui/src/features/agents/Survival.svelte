@@ -165,7 +165,7 @@
       {:else if remedy?.node.this}
         <Confirm
           action="Allow agents"
-          sentence="Any computer with the Operator or Admin role can then run programs here, with the same access as you."
+          sentence="Any admin computer can then run programs here, with the same access as you."
           onconfirm={actions.allow}
         >
           Allow on this computer

@@ -61,7 +61,7 @@ export function draftOf(spec: AgentSpec): Draft {
     labels: joinList([...placement.capabilities, ...labels]),
     near: joinList(placement.near),
     apart: joinList(placement.apart),
-    keepers: placement.keepers ?? "operators",
+    keepers: placement.keepers ?? "admins",
     strategy: placement.strategy,
     spreadBy: placement.spread_by ?? "",
     replicas: spec.replicas,

@@ -170,7 +170,7 @@ export function emptyDraft(template: Template): Draft {
     labels: "",
     near: "",
     apart: "",
-    keepers: "operators",
+    keepers: "admins",
     strategy: "rendezvous",
     spreadBy: "",
     replicas: 1,

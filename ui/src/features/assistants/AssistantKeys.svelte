@@ -5,7 +5,7 @@
   import { describeScope } from "$lib/format/assistant";
   import { commandLineOf } from "$lib/format/shell";
   import { formatDateTime } from "$lib/format/time";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { assistants } from "$lib/state/assistants.svelte";
   import { notifyError } from "$lib/state/commands";
 
@@ -32,7 +32,7 @@
         <Confirm
           action="Replace the key of {name}"
           sentence="The current key stops working at once. The new key opens the same tools."
-          reason={operatorReason()}
+          reason={adminReason()}
           line={commandLineOf("assistant.replace_key", name)}
           onconfirm={() => replace(name)}
         >

@@ -8,7 +8,7 @@
   import TextField from "$design/TextField.svelte";
   import { type Assistant, ASSISTANTS, configurationOf, isEmptyScope } from "$lib/format/assistant";
   import type { McpScope } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { assistants } from "$lib/state/assistants.svelte";
 
   import NewKey from "./NewKey.svelte";
@@ -41,7 +41,7 @@
   const reason = $derived.by(() => {
     if (isEmptyScope(scope)) return EMPTY_TEXT;
     if (name.trim() === "") return "Enter a name.";
-    return busy ? "In progress." : operatorReason();
+    return busy ? "In progress." : adminReason();
   });
 
   async function createKey(event: SubmitEvent) {

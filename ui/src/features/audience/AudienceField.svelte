@@ -13,12 +13,12 @@
   let { label, owner, audience = $bindable() }: Props = $props();
 
   const KINDS = {
-    operators: { label: "All operators and admins", hint: "Includes computers that join later." },
+    admins: { label: "All admins", hint: "Includes computers that join later." },
     only: { label: "Chosen computers", hint: "Computers that join later aren't included." },
   };
 
   const computers = $derived(cluster.nodes.filter(({ role }) => role !== "observer"));
-  const chosen = $derived(audience === "operators" ? [] : audience.only);
+  const chosen = $derived(audience === "admins" ? [] : audience.only);
 
   function choose(node: string, on: boolean) {
     const ids = computers.map(({ id }) => id);
@@ -31,11 +31,11 @@
     {label}
     options={KINDS}
     bind:value={
-      () => (audience === "operators" ? "operators" : "only"),
-      (kind) => (audience = kind === "operators" ? "operators" : { only: [] })
+      () => (audience === "admins" ? "admins" : "only"),
+      (kind) => (audience = kind === "admins" ? "admins" : { only: [] })
     }
   />
-  {#if audience !== "operators"}
+  {#if audience !== "admins"}
     <div class="computers" role="group" aria-label="Chosen computers">
       {#each computers as { id, name } (id)}
         <label>

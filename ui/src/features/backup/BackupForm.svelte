@@ -39,7 +39,7 @@
 
   let draft = $state(draftOf(address ?? ""));
   let chosenNode = $state(
-    cluster.nodes.find(({ name }) => name === before.computer)?.id ?? suggestedComputer("admin"),
+    cluster.nodes.find(({ name }) => name === before.computer)?.id ?? suggestedComputer(),
   );
   let changesTarget = $state(address === null);
   let time = $state(before.options.time);
@@ -60,7 +60,7 @@
     if (time === "") return "Enter a time.";
     if (!Object.values(retention).every((count) => Number.isInteger(count) && count >= 0))
       return "Enter how many daily, weekly and monthly backups to keep.";
-    return changesTarget ? (manageFault(node, "admin") ?? draftFault(draft)) : null;
+    return changesTarget ? (manageFault(node) ?? draftFault(draft)) : null;
   }
 
   function send() {
@@ -146,7 +146,7 @@
       label="Backup password"
       hint={address === null
         ? "Leave it empty, and Covey creates a strong one. If the storage already has a backup, enter its password."
-        : "Leave it empty to keep the password. A new password needs a new recovery sheet."}
+        : "Leave it empty to keep the password. A new password needs at least 12 characters, and a new recovery sheet."}
       bind:value={password}
     />
     <Columns>

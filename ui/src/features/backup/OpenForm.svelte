@@ -74,7 +74,6 @@
   <ComputerChoice
     label="Restore on"
     hint="That computer reads the backup, and gets its agents."
-    role="admin"
     bind:value={node}
   />
   <div><Segments label="Input" options={WAYS} value={way} onchange={(next) => (way = next)} /></div>

@@ -30,7 +30,7 @@
   const { request, node: opener, isOwn, onback, onclose }: Props = $props();
 
   /** Computer that gets the agents. */
-  let node = $state(untrack(() => (isOwn ? suggestedComputer("admin") : opener)));
+  let node = $state(untrack(() => (isOwn ? suggestedComputer() : opener)));
   let folder = $state("");
   /** Folder for which the shown plan was made. */
   let plannedFolder = $state("");
@@ -84,7 +84,7 @@
 
 <Modal title="Restore {request.names?.join(', ') ?? 'everything'}" wide {onclose}>
   <div class="parts">
-    {#if isOwn}<ComputerChoice label="Restore on" role="admin" bind:value={node} />{/if}
+    {#if isOwn}<ComputerChoice label="Restore on" bind:value={node} />{/if}
     {#if plan}
       <p>
         <strong>

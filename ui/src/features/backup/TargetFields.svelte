@@ -60,7 +60,7 @@
   <p class="quiet">{EXAMPLES[draft.kind]}</p>
 </div>
 
-{#if isOnComputer(draft.kind)}<ComputerChoice role="admin" bind:value={node} />{/if}
+{#if isOnComputer(draft.kind)}<ComputerChoice bind:value={node} />{/if}
 {#if draft.kind === "folder"}
   <PathField
     label="Folder"

@@ -8,7 +8,7 @@
   import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import { bytes } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { isOtherComputer, notifyError } from "$lib/state/commands";
   import { manageFault } from "$lib/state/management";
@@ -68,14 +68,14 @@
   {/each}
 
   <div>
-    <Button small reason={operatorReason()} onclick={() => (isChoosing = true)}>
+    <Button small reason={adminReason()} onclick={() => (isChoosing = true)}>
       Choose another disk…
     </Button>
     {#if disk.missing.length > 0}
       <Danger
         action="Give up the missing disk"
         name={computer}
-        reason={operatorReason()}
+        reason={adminReason()}
         effects={[
           `${computer} forgets the snapshots and the data that were on that disk.`,
           "Agents continue from their files here, or from the copies on your other computers.",
@@ -89,7 +89,7 @@
       <Confirm
         action="Use Covey's folder"
         sentence="The snapshots go back to Covey's own folder. Your agents keep running."
-        reason={operatorReason()}
+        reason={adminReason()}
         onconfirm={() => change(undefined, false)}
       >
         Back to the default…

@@ -4,7 +4,7 @@
   import Confirm from "$design/Confirm.svelte";
   import { formatDateTime } from "$lib/format/time";
   import type { OwnCertificateView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { notifyError } from "$lib/state/commands";
   import { https } from "$lib/state/https.svelte";
@@ -39,7 +39,7 @@
         <Confirm
           action="Remove the certificate for {hosts.join(', ')}"
           sentence="Covey stops using this certificate, so browsers may show a warning for these names."
-          reason={operatorReason()}
+          reason={adminReason()}
           onconfirm={() => https.removeCertificate(secret)}
         >
           Remove…
@@ -48,7 +48,7 @@
     {/each}
   </ul>
 {/if}
-<Button reason={operatorReason()} onclick={() => chooser?.click()}>Add a certificate…</Button>
+<Button reason={adminReason()} onclick={() => chooser?.click()}>Add a certificate…</Button>
 <input
   type="file"
   multiple

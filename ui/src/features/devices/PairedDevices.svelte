@@ -8,8 +8,8 @@
   import { commandLineOf } from "$lib/format/shell";
   import { formatDateTime } from "$lib/format/time";
   import type { DeviceView } from "$lib/ipc/bindings";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { https } from "$lib/state/https.svelte";
-  import { isOnOtherDevice } from "$lib/state/link.svelte";
 
   import PairDevice from "./PairDevice.svelte";
   import { DEVICE_ROLES } from "./roles";
@@ -24,7 +24,7 @@
 
   let isPairing = $state(false);
 
-  const reason = isOnOtherDevice() ? "You can only do this on the computer itself." : null;
+  const reason = $derived(deviceReason());
 </script>
 
 <p class="quiet">

@@ -9,7 +9,7 @@
   import Table from "$design/Table.svelte";
   import { type ClaimLost, compareClaims } from "$lib/format/conflict";
   import { commandLineOf } from "$lib/format/shell";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { moveAgent } from "$lib/state/commands";
 
@@ -58,7 +58,7 @@
             sentence="{name} stops on {nodeName(node)} and continues on {nodeName(loser)}."
             keep="Keep it there"
             line={commandLineOf("agent.move", name, nodeName(loser))}
-            reason={operatorReason()}
+            reason={adminReason()}
             onconfirm={() => moveAgent(name, loser)}
           >
             Move to {nodeName(loser)}…

@@ -9,7 +9,7 @@
   import Button from "$design/Button.svelte";
   import Keys from "$design/Keys.svelte";
   import { pluralize } from "$lib/format/number";
-  import { keysFor, operatorReason, perform } from "$lib/state/actions";
+  import { adminReason, keysFor, perform } from "$lib/state/actions";
   import type { Mode } from "$lib/state/modes";
   import { pageHref } from "$lib/state/route.svelte";
   import { openSheet } from "$lib/state/ui.svelte";
@@ -57,7 +57,7 @@
   look="primary"
   aria-haspopup="dialog"
   data-keys={keysFor("agent.start")}
-  reason={operatorReason()}
+  reason={adminReason()}
   onclick={() => openSheet("create")}
 >
   <Plus aria-hidden="true" />Add

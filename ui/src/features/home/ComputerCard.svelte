@@ -10,7 +10,7 @@
   import { pluralize } from "$lib/format/number";
   import { listOrCount } from "$lib/format/text";
   import type { NodeView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { wakeNode } from "$lib/state/commands";
 
@@ -86,7 +86,7 @@
       <div class="wake">
         <Button
           aria-label="Wake {node.name}"
-          reason={operatorReason()}
+          reason={adminReason()}
           onclick={() => wakeNode(node.id, node.name)}
         >
           <Power aria-hidden="true" />Wake

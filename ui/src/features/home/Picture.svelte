@@ -4,7 +4,7 @@
   import { MediaQuery } from "svelte/reactivity";
 
   import type { EventView, NodeView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { followStrips, recentStrips } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -86,7 +86,7 @@
   const dragged = $derived(drag.current?.name);
   const dropTarget = $derived(drag.current?.over);
   const pointed = $derived(dragged === undefined && !cluster.alone ? pointedNode : undefined);
-  const canMove = $derived(operatorReason() === null && placements.byNode.size > 1);
+  const canMove = $derived(adminReason() === null && placements.byNode.size > 1);
   const connections = $derived(hasTiles ? [] : connectionsOf(placements, moves, broken, pointed));
   const wideNodes = $derived(cluster.nodes.filter(isWide));
   const narrowNodes = $derived(cluster.nodes.filter((node) => !isWide(node)));

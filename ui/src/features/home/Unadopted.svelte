@@ -1,7 +1,7 @@
 <!-- @component Line about the stacks and containers that run on a computer without Covey. -->
 <script lang="ts">
   import { count } from "$lib/format/number";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { containersOf, followContainers } from "$lib/state/containers.svelte";
   import { nodeHref } from "$lib/state/route.svelte";
 
@@ -13,7 +13,7 @@
   const running = $derived(containersOf(node).groups.filter((group) => group.running > 0));
   const names = $derived(running.slice(0, MAX_NAMES).map(({ name }) => name));
   const hidden = $derived(running.length - names.length);
-  const canAdopt = $derived(operatorReason() === null && running.some((group) => group.is_stack));
+  const canAdopt = $derived(adminReason() === null && running.some((group) => group.is_stack));
 
   $effect(() => followContainers());
 </script>

@@ -5,7 +5,7 @@
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";
   import { pluralize } from "$lib/format/number";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { isOtherComputer } from "$lib/state/commands";
   import { fileName, type ImportFile } from "$lib/state/import";
@@ -44,7 +44,7 @@
     if (conflicts.length > 0 && !draft.replace) return "Some names are taken.";
     const secret = draft.missingSecrets.find((name) => !draft.secretValues[name]);
     if (secret) return `Enter the secret ${secret}.`;
-    return draft.comparison?.obstacles[0] ?? draft.prefixFault ?? operatorReason();
+    return draft.comparison?.obstacles[0] ?? draft.prefixFault ?? adminReason();
   });
   const title = $derived.by(() => {
     const name = file.edit?.name ?? file.stack;

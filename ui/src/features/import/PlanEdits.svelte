@@ -5,7 +5,7 @@
   import { count } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
   import type { EditedFiles } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { readEdits, sendEdits } from "$lib/state/data";
 
   type Props = { name: string };
@@ -43,7 +43,7 @@
         action={label}
         sentence="{name} restarts with the edited files. Its other data stays."
         keep="Not now"
-        reason={operatorReason()}
+        reason={adminReason()}
         line={commandLineOf("data.send", name)}
         onconfirm={send}
       >

@@ -4,7 +4,7 @@
 
   import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { Place } from "$lib/state/place";
 
   type Props = {
@@ -45,7 +45,7 @@
   {#snippet footer()}
     {#if fault !== null}<p role="alert">{fault.replaceAll("`", "")}</p>{/if}
     <Button onclick={onclose}>Cancel</Button>
-    <Button look="primary" type="submit" form={id} reason={operatorReason() ?? reason}>
+    <Button look="primary" type="submit" form={id} reason={adminReason() ?? reason}>
       {isSending ? (progress ?? action) : action}
     </Button>
   {/snippet}

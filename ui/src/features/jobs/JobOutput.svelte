@@ -5,6 +5,7 @@
   import type { JobOutputView } from "$lib/ipc/bindings";
   import { POLL_MS } from "$lib/state/maps.svelte";
   import { type Result, tryCommand } from "$lib/state/commands";
+  import { isRefusal, privateSentence } from "$lib/state/privacy";
   import { repeat } from "$lib/state/repeat";
 
   type Props = {
@@ -30,7 +31,7 @@
       () => tryCommand("job.output", args),
       (result) => {
         output = result;
-        if (!follows) stop();
+        if (!follows || (!result.ok && isRefusal(result.fault))) stop();
       },
     );
     void follows;
@@ -49,6 +50,8 @@
 
 {#if output === undefined}
   <p class="quiet" role="status">Loading…</p>
+{:else if !output.ok && isRefusal(output.fault)}
+  <p class="quiet">{privateSentence("its output")}</p>
 {:else if !output.ok}
   <p class="quiet">The output is not available. {output.text}</p>
 {:else if output.value.text === ""}

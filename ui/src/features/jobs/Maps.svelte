@@ -10,10 +10,11 @@
   import { commandLineOf } from "$lib/format/shell";
   import { ago } from "$lib/format/time";
   import type { MapView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { maps } from "$lib/state/maps.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { privateSentence } from "$lib/state/privacy";
 
   import MapItems from "./MapItems.svelte";
   import { fromTemplate } from "./placeholders";
@@ -50,8 +51,8 @@
 
 <Section title="Recent jobs" card>
   {#snippet tools()}
-    <Button small reason={operatorReason()} onclick={onmap}>Job for many files</Button>
-    <Button small look="primary" reason={operatorReason()} onclick={onrun}>Run a job</Button>
+    <Button small reason={adminReason()} onclick={onmap}>Job for many files</Button>
+    <Button small look="primary" reason={adminReason()} onclick={onrun}>Run a job</Button>
   {/snippet}
   {#if !maps.loaded}
     <p class="quiet" role="status">{maps.fault ?? "Loading…"}</p>
@@ -66,6 +67,7 @@
     {#each shown as map (map.id)}
       {const isOpen = $derived(map.id === maps.selected)}
       {const isForeignMap = $derived(map.kind === "map" && map.results === undefined)}
+      {const isPrivate = $derived(map.command === "")}
       <WorkRow
         name={map.name}
         mark={mapMark(map)}
@@ -80,25 +82,29 @@
                 ? "Running jobs stop, and no new ones start. You keep the results so far, and can resume from the window where you started the job."
                 : "Covey stops the command."}
               keep="Keep job"
-              reason={operatorReason()}
+              reason={adminReason()}
               line={commandLineOf("map.cancel", map.name)}
               onconfirm={() => maps.cancel(map)}
             >
               Cancel…
             </Confirm>
-          {:else if map.can_resume}
-            <Button small reason={operatorReason()} onclick={() => maps.resume(map)}>
+          {:else if map.can_resume && !isPrivate}
+            <Button small reason={adminReason()} onclick={() => maps.resume(map)}>
               {map.kind === "map" ? "Resume" : "Run again"}
             </Button>
-          {:else if map.can_repeat}
-            <Button small reason={operatorReason()} onclick={() => maps.runAgain(map)}>
+          {:else if map.can_repeat && !isPrivate}
+            <Button small reason={adminReason()} onclick={() => maps.runAgain(map)}>
               Run again
             </Button>
           {/if}
         {/snippet}
-        <code class={{ clip: !isOpen }}>
-          {isForeignMap ? "For example: " : ""}{fromTemplate(map.command)}
-        </code>
+        {#if isPrivate}
+          <p class="quiet">{privateSentence("its command")}</p>
+        {:else}
+          <code class={{ clip: !isOpen }}>
+            {isForeignMap ? "For example: " : ""}{fromTemplate(map.command)}
+          </code>
+        {/if}
         {#if map.kind === "map" && map.succeeded < map.total}
           <Bar
             share={(100 * map.succeeded) / map.total}

@@ -7,7 +7,7 @@
   import TextField from "$design/TextField.svelte";
   import { budgetOf, draftOf } from "$lib/format/modelKey";
   import type { NewModelKey } from "$lib/ipc/bindings";
-  import { adminReason, operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { modelKeys } from "$lib/state/modelKeys.svelte";
   import { ownerName } from "$lib/state/people";
@@ -37,7 +37,7 @@
   const reason = $derived.by(() => {
     if (name.trim() === "") return "Enter a name.";
     if (budget === undefined) return "Enter a number of tokens.";
-    return busy ? "In progress." : operatorReason();
+    return busy ? "In progress." : adminReason();
   });
 
   async function create(event: SubmitEvent) {

@@ -6,7 +6,7 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import { parseAddress } from "$lib/format/model";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
   import { freeAgentName } from "$lib/state/names";
   import { Place } from "$lib/state/place";
@@ -39,7 +39,7 @@
     if (url === undefined) return "Enter the address of the API.";
     if (key.trim() === "") return "Enter the API key.";
     if (name.trim() === "") return "Enter a name.";
-    return busy ? "In progress." : operatorReason();
+    return busy ? "In progress." : adminReason();
   });
 
   function choose(chosen: keyof typeof PROVIDERS) {

@@ -7,7 +7,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { formatDateTime } from "$lib/format/time";
   import type { ModelKeyView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { modelKeys } from "$lib/state/modelKeys.svelte";
   import { Place } from "$lib/state/place";
 
@@ -18,7 +18,7 @@
   let draft = $state.raw(draftOf(null));
 
   const budget = $derived(budgetOf(draft));
-  const reason = $derived(budget === undefined ? "Enter a number of tokens." : operatorReason());
+  const reason = $derived(budget === undefined ? "Enter a number of tokens." : adminReason());
 
   function edit(key: ModelKeyView) {
     edited = key.name;
@@ -44,13 +44,13 @@
     {#each modelKeys.list.value as key (`${key.name} ${key.created}`)}
       <li>
         <strong class="clip" title="Key of {formatDateTime(key.created)}">{key.name}</strong>
-        <Button small reason={operatorReason()} aria-haspopup="dialog" onclick={() => edit(key)}>
+        <Button small reason={adminReason()} aria-haspopup="dialog" onclick={() => edit(key)}>
           Budget…
         </Button>
         <Confirm
           action="Revoke the key of {key.name}"
           sentence="The key stops working on all computers."
-          reason={operatorReason()}
+          reason={adminReason()}
           line={commandLineOf("model.revoke_key", key.name)}
           onconfirm={() => modelKeys.revoke(key.name)}
         >

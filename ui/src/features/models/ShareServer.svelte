@@ -5,7 +5,7 @@
   import Modal from "$design/Modal.svelte";
   import TextField from "$design/TextField.svelte";
   import { parseAddress } from "$lib/format/model";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { models } from "$lib/state/models.svelte";
   import { freeAgentName } from "$lib/state/names";
   import { Place } from "$lib/state/place";
@@ -26,7 +26,7 @@
   const reason = $derived.by(() => {
     if (address === undefined) return "Enter the address of the server.";
     if (name.trim() === "") return "Enter a name.";
-    return busy ? "In progress." : operatorReason();
+    return busy ? "In progress." : adminReason();
   });
 
   async function share(event: SubmitEvent) {
@@ -56,7 +56,7 @@
     {:else}
       <ModelOffers
         {offers}
-        reason={operatorReason()}
+        reason={adminReason()}
         onshare={async (offer, offerKey) => {
           const place = new Place();
           if (await models.share(offer, offerKey)) place.finishDialog(null, onclose);

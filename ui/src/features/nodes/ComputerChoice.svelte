@@ -1,7 +1,6 @@
 <!-- @component Choice of the computer on which a form acts. Only an admin with other computers sees it. -->
 <script lang="ts">
   import SelectField from "$design/SelectField.svelte";
-  import type { Role } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { manageFault, mayManage } from "$lib/state/management";
 
@@ -12,12 +11,10 @@
     hint?: string | undefined;
     /** Id of the computer; undefined stands for this one. */
     value: string | undefined;
-    /** Role that the chosen computer needs. */
-    role?: Role;
   };
-  let { label = "Computer", hint, value = $bindable(), role = "operator" }: Props = $props();
+  let { label = "Computer", hint, value = $bindable() }: Props = $props();
 
-  const fault = $derived(manageFault(value, role));
+  const fault = $derived(manageFault(value));
   const options = $derived(
     Object.fromEntries(
       cluster.nodes.map((node) => [
@@ -35,7 +32,7 @@
     {options}
     bind:value={() => value ?? cluster.status?.node ?? "", (id) => (value = id)}
   />
-  {#if fault !== null}<p role="alert"><ManagementFault node={value} {role} /></p>{/if}
+  {#if fault !== null}<p role="alert"><ManagementFault node={value} /></p>{/if}
 {/if}
 
 <style>

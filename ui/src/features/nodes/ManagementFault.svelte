@@ -4,7 +4,7 @@
   import { lacksConsent, manageFault } from "$lib/state/management";
 
   type Props = { node: string | undefined; role?: Role };
-  const { node, role = "operator" }: Props = $props();
+  const { node, role = "admin" }: Props = $props();
 </script>
 
 {manageFault(node, role)}

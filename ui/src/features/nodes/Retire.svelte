@@ -7,7 +7,7 @@
   import type { RetirementObstacle, RetirementView } from "$lib/ipc/bindings";
   import { canWake } from "$lib/format/node";
   import { leftVolumes, type LeftVolumes } from "$lib/format/volumes";
-  import { adminReason, operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { readRetirement, type Result, retireNode, setRole, wakeNode } from "$lib/state/commands";
   import { notify } from "$lib/state/notices.svelte";
@@ -44,7 +44,7 @@
     if (!report?.ok) return "The check has not finished.";
     if (report.value.obstacles.length > 0) return "Resolve the marked steps first.";
     if (typedName.trim() !== node.name) return `Type ${node.name} first.`;
-    return node.this ? operatorReason() : adminReason();
+    return adminReason();
   });
   const isDone = $derived(phase === "done");
 
@@ -129,7 +129,7 @@
       <p role="status">{absence.text}.</p>
       {#if nodeState !== undefined && canWake(nodeState)}
         <p>
-          <Button small reason={operatorReason()} onclick={() => wakeNode(node.id, node.name)}>
+          <Button small reason={adminReason()} onclick={() => wakeNode(node.id, node.name)}>
             Wake {node.name}
           </Button>
         </p>

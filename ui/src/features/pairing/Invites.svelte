@@ -14,14 +14,12 @@
   type Props = {
     invites: readonly InviteView[];
     now: number;
-    /** Default role of an invite. */
-    newcomer: Role;
     reason: string | null;
     oncreate: (role: Role, ttl_ms: number, reusable: boolean) => Promise<Result<CreatedInvite>>;
     onrevoke: (id: string) => unknown;
     onrevokeall: () => unknown;
   };
-  const { invites, now, newcomer, reason, oncreate, onrevoke, onrevokeall }: Props = $props();
+  const { invites, now, reason, oncreate, onrevoke, onrevokeall }: Props = $props();
 
   const DAY_MS = 86_400_000;
   const LIFETIMES = [
@@ -34,13 +32,7 @@
 
   let reusable = $state(false);
   let selectedRole = $state<Role>();
-  /**
-   * True if an open invite grants the role admin. The default role is then lowered to operator,
-   * because that invite may already admit the second admin.
-   */
-  const hasAdminInvite = $derived(invites.some((invite) => invite.role === "admin"));
-  const inviteRole = $derived(hasAdminInvite && newcomer === "admin" ? "operator" : newcomer);
-  const role = $derived(selectedRole ?? (reusable ? "worker" : inviteRole));
+  const role = $derived(selectedRole ?? (reusable ? "worker" : "admin"));
   let selectedTtlMs = $state<number>();
   const ttlMs = $derived(selectedTtlMs ?? (reusable ? DAY_MS : 600_000));
   let createdInvite = $state.raw<CreatedInvite>();
@@ -72,7 +64,7 @@
   </label>
   <label>
     <span>Role</span>
-    <select bind:value={() => role, (next) => (selectedRole = next)} title={ROLES[role].can}>
+    <select bind:value={() => role, (next) => (selectedRole = next)}>
       {#each ROLE_ORDER as role (role)}<option value={role}>{ROLES[role].label}</option>{/each}
     </select>
   </label>
@@ -85,6 +77,7 @@
   <Button small {reason} onclick={create}>{reusable ? "Create join key" : "Create invite"}</Button>
 </div>
 
+<p class="quiet below">{ROLES[role].can}</p>
 {#if fault}<p class="refusal" role="alert">{fault}</p>{/if}
 
 {#if visibleInvite}

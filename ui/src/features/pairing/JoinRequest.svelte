@@ -16,8 +16,6 @@
     request: RequestView;
     now: number;
     reason: string | null;
-    /** Default role of the new member. */
-    newcomer: Role;
     /** Program policy of this computer. */
     programs: ProgramPolicy;
     onprograms: (programs: ProgramPolicy) => unknown;
@@ -25,26 +23,11 @@
     onrefuse: () => unknown;
     onlater?: (() => void) | undefined;
   };
-  const {
-    request,
-    now,
-    reason,
-    newcomer,
-    programs,
-    onprograms,
-    onaccept,
-    onrefuse,
-    onlater,
-  }: Props = $props();
+  const { request, now, reason, programs, onprograms, onaccept, onrefuse, onlater }: Props =
+    $props();
   const id = $props.id();
 
-  let selectedRole = $state<Role>();
-  const role = $derived(selectedRole ?? newcomer);
-  const whyDefault = $derived(
-    newcomer === "admin"
-      ? "With a second admin, you stay in control if one computer is lost."
-      : "Choose Admin if it should hold the backup folder or the cluster's address, or manage other computers from its window.",
-  );
+  let role = $state<Role>("admin");
   let busy = $state(false);
   const isAccepted = $derived(request.progress === "accepted");
   /** Reason why the request cannot be accepted now. Only its host can wait for the confirmation. */
@@ -82,13 +65,16 @@
   <div class="answer">
     <label>
       <span>Role</span>
-      <select bind:value={() => role, (next) => (selectedRole = next)} title={ROLES[role].can}>
+      <select bind:value={role}>
         {#each ROLE_ORDER as role (role)}
           <option value={role}>{ROLES[role].label}</option>
         {/each}
       </select>
     </label>
-    <p class="can">{ROLES[role].can} {role === newcomer ? whyDefault : ""}</p>
+    <p class="can">
+      {ROLES[role].can}
+      {role === "admin" ? "If you don't fully trust this computer, choose Worker or Observer." : ""}
+    </p>
     <div class="either"><EitherComputer {programs} onchange={onprograms} /></div>
     <div class="either"><ManagementSwitch /></div>
     <div class="buttons">

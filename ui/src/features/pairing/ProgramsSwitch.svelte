@@ -12,7 +12,7 @@
   on={programs !== "own"}
   hint={programs === "own"
     ? "Only agents started on this computer run here."
-    : "Any computer with the Operator or Admin role can run agents here, or let them fail over to this computer."}
+    : "Any admin computer can run agents here, or let them fail over to this computer."}
   onchange={(on) => onchange(on ? "cluster" : "own")}
 />
 {#if programs !== "own"}
@@ -27,7 +27,7 @@
 {/if}
 <p class="quiet">
   An agent that is not confined has the same access to this computer as you. Allow that only if you
-  trust every computer with the Operator or Admin role. Built-in agents always run.
+  trust every admin computer. Built-in agents always run.
 </p>
 
 <style>

@@ -12,7 +12,7 @@ const member: NodeView = {
   id: "b".repeat(64),
   name: "attic",
   this: false,
-  role: "operator",
+  role: "worker",
   state: "down",
   since: NOW - 5 * 60_000,
   version: "0.2.0",
@@ -43,6 +43,6 @@ test("member is listed with role, last contact, and who admitted it", () => {
 
   const text = body.replaceAll(/<[^>]*>|\s+/g, " ");
   expect(text.replaceAll(/ +/g, " ")).toMatch(
-    /attic.*Operator.*5 min ago.*3 h ago by studio.*Remove/,
+    /attic.*Worker.*5 min ago.*3 h ago by studio.*Remove/,
   );
 });

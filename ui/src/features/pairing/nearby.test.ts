@@ -20,7 +20,7 @@ const member = (name: string, admits: boolean): NearbyView => ({
 });
 
 test("cluster has one row, whose button asks a member that admits others", () => {
-  const nearby = [member("operator", false), member("admin", true)];
+  const nearby = [member("worker", false), member("admin", true)];
   const renderRows = (asked?: string, asking: string[] = []) => {
     const actions = { onask: () => undefined, onadd: () => Promise.resolve(true) };
     const props = { nearby, now: 0, alone: true, asked, asking, reason: null, ...actions };
@@ -31,6 +31,6 @@ test("cluster has one row, whose button asks a member that admits others", () =>
   expect(otherRows).toEqual([]);
   expect(row).toMatch(/studio.*Cluster of 2 computers.*on this network.*Ask to join/s);
   expect(row).toContain("admin invites this computer");
-  expect(renderRows("operator").join()).toContain("Requested studio");
+  expect(renderRows("worker").join()).toContain("Requested studio");
   expect(renderRows(undefined, ["admin"]).join()).not.toContain("Ask to join");
 });

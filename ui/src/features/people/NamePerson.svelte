@@ -4,7 +4,7 @@
   import Modal from "$design/Modal.svelte";
   import TextField from "$design/TextField.svelte";
   import { namePerson } from "$lib/state/commands";
-  import { isOnOtherDevice } from "$lib/state/link.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { Place } from "$lib/state/place";
 
   type Props = {
@@ -37,12 +37,7 @@
   }
 </script>
 
-<Button
-  small
-  aria-haspopup="dialog"
-  reason={isOnOtherDevice() ? "You can only do this on a computer." : reason}
-  onclick={open}
->
+<Button small aria-haspopup="dialog" reason={deviceReason() ?? reason} onclick={open}>
   {label ?? (person === "" ? "Who uses it?" : `Used by ${person}…`)}
 </Button>
 {#if isOpen}

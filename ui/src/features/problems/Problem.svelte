@@ -11,7 +11,7 @@
   import { pluralize } from "$lib/format/number";
   import { isNotice, nextSentence, remedyLabel } from "$lib/format/problem";
   import { formatDateTime, formatMinute } from "$lib/format/time";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { applyRemedy } from "$lib/state/commands";
   import { guideHref, PROBLEM_GUIDES } from "$lib/state/guides";
@@ -29,7 +29,7 @@
 
   let isUnfolded = $state(false);
 
-  const reason = $derived(operatorReason());
+  const reason = $derived(adminReason());
   const consequences = $derived(problem.consequences ?? []);
 
   /** Returns `false` for a remedy that opens the shown agent or tab, or repeats its button Restart. */

@@ -10,9 +10,10 @@
   import { commandLineOf } from "$lib/format/shell";
   import { formatMinute, formatTime, span } from "$lib/format/time";
   import type { ScheduleView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { privateSentence } from "$lib/state/privacy";
   import { route, setQuery } from "$lib/state/route.svelte";
   import { schedules } from "$lib/state/schedules.svelte";
 
@@ -52,7 +53,7 @@
 
 <Section title="Schedules" card>
   {#snippet tools()}
-    <Button small reason={operatorReason()} onclick={onadd}>Add a schedule</Button>
+    <Button small reason={adminReason()} onclick={onadd}>Add a schedule</Button>
   {/snippet}
   {#if schedules.fault !== null}<p role="alert">{schedules.fault}</p>{/if}
   {#if schedules.list === undefined}
@@ -68,6 +69,7 @@
         {const { name, job, runs, zone, timeout_ms } = $derived(schedule)}
         {const isOpen = $derived(route().query["schedule"] === name)}
         {const backup = $derived(backupOf(job))}
+        {const isPrivate = $derived(job?.command.length === 0)}
         <WorkRow
           {name}
           mark={markOf(schedule)}
@@ -75,24 +77,24 @@
           ontoggle={() => setQuery({ schedule: isOpen ? null : name })}
         >
           {#snippet actions()}
-            <Button small reason={operatorReason()} onclick={() => runNow(name)}>Run now</Button>
-            {#if job !== null}
-              <Button small reason={operatorReason()} onclick={() => onedit(schedule)}>
-                Edit…
-              </Button>
+            <Button small reason={adminReason()} onclick={() => runNow(name)}>Run now</Button>
+            {#if job !== null && !isPrivate}
+              <Button small reason={adminReason()} onclick={() => onedit(schedule)}>Edit…</Button>
             {/if}
             <Confirm
               action="Remove {name}"
               sentence="Its current run continues."
               keep="Keep schedule"
-              reason={operatorReason()}
+              reason={adminReason()}
               line={commandLineOf("schedule.remove", name)}
               onconfirm={() => schedules.remove(name)}
             >
               Remove…
             </Confirm>
           {/snippet}
-          {#if backup}
+          {#if isPrivate}
+            <p class="quiet">{privateSentence("its command")}</p>
+          {:else if backup}
             <p>Backs up {backup.source} to {backup.destination}</p>
           {:else}
             <code class={{ clip: !isOpen }}>{lineOf(schedule)}</code>

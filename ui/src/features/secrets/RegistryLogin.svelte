@@ -6,7 +6,7 @@
   import SecretField from "$design/SecretField.svelte";
   import TextField from "$design/TextField.svelte";
   import { commandLineOf } from "$lib/format/shell";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { logIn } from "$lib/state/images";
   import { Place } from "$lib/state/place";
 
@@ -58,7 +58,7 @@
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>Cancel</Button>
-    <Button look="primary" type="submit" form="registry-login" reason={operatorReason()}>
+    <Button look="primary" type="submit" form="registry-login" reason={adminReason()}>
       {busy ? "Checking…" : "Save"}
     </Button>
   {/snippet}

@@ -10,7 +10,7 @@
   import { joinList } from "$lib/format/text";
   import { ago } from "$lib/format/time";
   import type { SecretView } from "$lib/ipc/bindings";
-  import { adminReason, operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { agentHref, route, setQuery } from "$lib/state/route.svelte";
@@ -26,14 +26,8 @@
 
   $effect(() => secrets.start());
 
-  /** Returns the reason why this computer may not change a secret, or null. */
-  function changeReason({ owner }: SecretView): string | null {
-    if (owner === cluster.self?.id || adminReason() === null) return operatorReason();
-    return `Only ${cluster.nodeName(owner)} and admins can change this secret.`;
-  }
-
   function readersOf({ audience, readers }: SecretView): string {
-    if (audience === "operators") return "all operator and admin computers";
+    if (audience === "admins") return "all admin computers";
     return joinList(readers.map((id) => cluster.nodeName(id))).join("") || "no computer";
   }
 
@@ -50,10 +44,10 @@
 
 <Section title="Secrets" card>
   {#snippet tools()}
-    <Button small reason={operatorReason()} onclick={() => setQuery({ do: "login" })}>
+    <Button small reason={adminReason()} onclick={() => setQuery({ do: "login" })}>
       Add a registry login
     </Button>
-    <Button small reason={operatorReason()} onclick={() => (isAdding = true)}>
+    <Button small reason={adminReason()} onclick={() => (isAdding = true)}>
       <Plus aria-hidden="true" />Add a secret
     </Button>
   {/snippet}
@@ -91,12 +85,10 @@
           {/if}
         </div>
         <div class="actions">
-          <Button small reason={changeReason(secret)} onclick={() => (shared = secret)}>
-            Readers
-          </Button>
+          <Button small reason={adminReason()} onclick={() => (shared = secret)}>Readers</Button>
           <Button
             small
-            reason={changeReason(secret)}
+            reason={adminReason()}
             onclick={() => setQuery(isLogin(name) ? { do: "login" } : { secret: name })}
           >
             Change
@@ -105,7 +97,7 @@
             <Confirm
               action="Revert {name}"
               sentence="Brings back the previous value. Agents get it the next time they start."
-              reason={changeReason(secret)}
+              reason={adminReason()}
               line={commandLineOf("secret.revert", name)}
               onconfirm={() => secrets.revert(name)}
             >
@@ -115,7 +107,7 @@
           <Confirm
             action="Remove {name}"
             sentence="The value is deleted on all computers. {effectOfRemoval(name, agents)}"
-            reason={changeReason(secret)}
+            reason={adminReason()}
             line={commandLineOf("secret.remove", name)}
             onconfirm={() => secrets.remove(name)}
           >

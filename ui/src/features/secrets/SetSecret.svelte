@@ -12,7 +12,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { joinList, listOrCount } from "$lib/format/text";
   import type { Audience } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { restartAgent } from "$lib/state/commands";
   import { notify } from "$lib/state/notices.svelte";
@@ -114,7 +114,7 @@
         label="Who can read it"
         owner={existing?.owner ?? cluster.self?.id}
         bind:audience={
-          () => audience ?? existing?.audience ?? "operators", (chosen) => (audience = chosen)
+          () => audience ?? existing?.audience ?? "admins", (chosen) => (audience = chosen)
         }
       />
       {#if tried && fixedName !== undefined && nameFault}<p role="alert">{nameFault}</p>{/if}
@@ -123,7 +123,7 @@
     </form>
     {#snippet footer()}
       <Button onclick={onclose}>Cancel</Button>
-      <Button look="primary" type="submit" form="set-secret" reason={operatorReason()}>Save</Button>
+      <Button look="primary" type="submit" form="set-secret" reason={adminReason()}>Save</Button>
     {/snippet}
   </Modal>
 {/if}

@@ -40,7 +40,7 @@
     <TextField label="Server" placeholder="smtp.example.org" bind:value={server.host} />
     <SelectField label="Encryption" options={SCHEMES} bind:value={server.scheme} />
     <TextField label="User name" bind:value={server.user} />
-    <Field label="Password" hint="Stored as a secret, which operator and admin computers can use.">
+    <Field label="Password" hint="Stored as a secret, which admin computers can use.">
       {#snippet children({ id, describedby })}
         <input
           {id}
@@ -51,7 +51,11 @@
         />
       {/snippet}
     </Field>
-    <TextField label="Sender" hint="Optional email address." bind:value={server.from} />
+    <TextField
+      label="Sender"
+      hint="Optional email address. Mails have the name Covey."
+      bind:value={server.from}
+    />
   </Columns>
   {#if fault}<p role="alert">{fault}</p>{/if}
   <div>

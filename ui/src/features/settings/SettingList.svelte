@@ -2,7 +2,7 @@
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import type { SettingView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { pageHref } from "$lib/state/route.svelte";
   import { settings } from "$lib/state/settings.svelte";
 
@@ -29,7 +29,7 @@
         {#if OWN_FORMS.includes(setting.kind.kind)}
           <li><a href={pageHref("settings", { tab: setting.topic })}>{setting.title}</a></li>
         {:else}
-          <SettingRow {setting} reason={operatorReason()} />
+          <SettingRow {setting} reason={adminReason()} />
         {/if}
       {/each}
     </ul>

@@ -30,9 +30,7 @@
   /** Computers on which Docker answers; undefined until known. */
   let engines = $state.raw<readonly string[]>();
 
-  const node = $derived(
-    chosenNode ?? suggestedComputer("operator", (id) => engines?.includes(id) ?? false),
-  );
+  const node = $derived(chosenNode ?? suggestedComputer((id) => engines?.includes(id) ?? false));
   const lacksDocker = $derived(engines?.includes(node ?? cluster.status?.node ?? "") === false);
   const statedName = $derived(/^name:\s*["']?([\w-]+)/mu.exec(text)?.[1]?.replaceAll("_", "-"));
   const name = $derived((typedName ?? statedName ?? "").trim().toLowerCase());

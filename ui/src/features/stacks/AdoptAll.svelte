@@ -11,7 +11,7 @@
   import { accessText, workloadOf } from "$features/import/plan";
   import { pluralize } from "$lib/format/number";
   import type { FoundStack, ImportedAgent } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { notifyOutcomes } from "$lib/state/adoption";
   import { cluster } from "$lib/state/cluster.svelte";
   import { isOtherComputer } from "$lib/state/commands";
@@ -41,7 +41,7 @@
   });
   const reason = $derived.by(() => {
     if (!batch.isCurrent) return "Preparing the plan…";
-    return batch.names.length === 0 ? "There is no stack to adopt." : operatorReason();
+    return batch.names.length === 0 ? "There is no stack to adopt." : adminReason();
   });
 
   $effect(() => batch.refresh());

@@ -8,7 +8,7 @@
   import { describeUsage } from "$lib/format/container";
   import { pluralize } from "$lib/format/number";
   import type { FoundStack } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { listFoundStacks } from "$lib/state/adoption";
   import { cluster } from "$lib/state/cluster.svelte";
   import { containersOf, followContainers } from "$lib/state/containers.svelte";
@@ -31,7 +31,7 @@
   let batchNode = $state<string>();
 
   const hasDialog = $derived(chosen !== undefined || batchNode !== undefined);
-  const isPolling = $derived(operatorReason() === null && !hasDialog);
+  const isPolling = $derived(adminReason() === null && !hasDialog);
   const nodes = $derived([...new Set(stacks.map(({ node }) => node))]);
   /** A computer without Docker needs no remark; one whose Docker is closed to Covey does. */
   const refusal = $derived(engineError?.includes("may not use Docker") ? engineError : undefined);
@@ -39,7 +39,7 @@
   const stacksOf = (id: string) => stacks.filter(({ node }) => node === id);
   /** A stack without a known file has to be adopted by itself. */
   const adoptableOn = (id: string) => stacksOf(id).filter(({ file }) => file !== null);
-  const reasonFor = (id: string) => manageFault(id) ?? operatorReason();
+  const reasonFor = (id: string) => manageFault(id) ?? adminReason();
 
   const stateOf = ({ running, containers }: FoundStack) => {
     if (containers === 0) return "Only volumes";

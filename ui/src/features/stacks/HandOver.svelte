@@ -4,7 +4,7 @@
   import Meter from "$design/Meter.svelte";
   import { bytes } from "$lib/format/number";
   import type { StackProgress } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cancelCopy, readStackProgress } from "$lib/state/adoption";
   import { repeat } from "$lib/state/repeat";
 
@@ -38,7 +38,7 @@
   {/if}
   {#if progress.step === "copying"}
     <div>
-      <Button small reason={operatorReason()} onclick={() => cancelCopy(progress.name)}>
+      <Button small reason={adminReason()} onclick={() => cancelCopy(progress.name)}>
         Cancel the copy
       </Button>
     </div>

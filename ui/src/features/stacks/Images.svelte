@@ -7,7 +7,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { joinList } from "$lib/format/text";
   import { ago } from "$lib/format/time";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { checkImages, pullImages, readImages, undoUpdate } from "$lib/state/images";
   import { repeat } from "$lib/state/repeat";
@@ -26,7 +26,7 @@
   let progress = $state<string>();
 
   const view = $derived(result?.ok ? result.value : undefined);
-  const reason = $derived(progress ?? operatorReason());
+  const reason = $derived(progress ?? adminReason());
   const outdated = $derived(
     (view?.services ?? []).filter((row) => row.state === "available").map((row) => row.service),
   );

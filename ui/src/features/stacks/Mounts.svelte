@@ -7,7 +7,7 @@
   import { bytes } from "$lib/format/number";
   import { ago } from "$lib/format/time";
   import type { MountClass } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { readMounts, setMountClass } from "$lib/state/mounts";
   import { repeat } from "$lib/state/repeat";
@@ -87,7 +87,7 @@
               action={ACTIONS[choice]}
               sentence="{MOUNT_CLASSES[choice]
                 .hint} Your files stay where they are, and {name} restarts."
-              reason={isChanging ? "A change is in progress." : operatorReason()}
+              reason={isChanging ? "A change is in progress." : adminReason()}
               onconfirm={() => choose(source, choice)}
             >
               {ACTIONS[choice]}…

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import type { ServiceAction, ServicePhase } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { actOnService } from "$lib/state/services";
 
   type Props = { name: string; service: string; phase: ServicePhase };
@@ -40,7 +40,7 @@
     <Button
       small
       aria-label="{label} {service}"
-      reason={pending ? label : operatorReason()}
+      reason={pending ? label : adminReason()}
       onclick={() => act(action)}
     >
       {label}

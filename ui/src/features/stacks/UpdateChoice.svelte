@@ -4,7 +4,7 @@
   import SelectField from "$design/SelectField.svelte";
   import { describePlaces } from "$lib/format/volumes";
   import type { ImagesView, UpdateMode } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { setUpdates } from "$lib/state/images";
 
@@ -44,7 +44,7 @@
       Automatic updates are not on yet. If one fails, Covey can't restore
       {describePlaces(view.obstacles)}.
     </p>
-    <Button small reason={operatorReason()} onclick={save}>Install at night anyway</Button>
+    <Button small reason={adminReason()} onclick={save}>Install at night anyway</Button>
   {/if}
 </div>
 

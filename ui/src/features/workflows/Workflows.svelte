@@ -7,7 +7,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { ago, formatDateTime } from "$lib/format/time";
   import { describeFailure, describeWorkflow, workflowMark } from "$lib/format/workflow";
-  import { operatorReason, workerReason } from "$lib/state/actions";
+  import { adminReason, workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { workflows } from "$lib/state/workflows.svelte";
@@ -22,7 +22,7 @@
 
 <Section title="Workflows" card>
   {#snippet tools()}
-    <Button small reason={operatorReason()} onclick={onstart}>Start a workflow</Button>
+    <Button small reason={adminReason()} onclick={onstart}>Start a workflow</Button>
   {/snippet}
   {#if workflows.fault !== null}<p role="alert">{workflows.fault}</p>{/if}
   {#if workflows.list === undefined}
@@ -43,7 +43,7 @@
                 action="Cancel {row.name}"
                 sentence="Running steps stop, and the effects of the others are undone."
                 keep="Keep workflow"
-                reason={row.owner === cluster.self?.id ? workerReason() : operatorReason()}
+                reason={row.owner === cluster.self?.id ? workerReason() : adminReason()}
                 line={commandLineOf("workflow.cancel", row.name)}
                 onconfirm={() => workflows.cancel(row.name)}
               >

@@ -14,8 +14,8 @@ export type PlanLine = { what: string; names: string; fate: string };
 
 /** Field of `JoinPlan`, its label, and the outcome for its items. */
 const LINES = [
-  ["agents", "Your agents", "move along if this computer joins as an operator"],
-  ["secrets", "Your secrets", "are shared there if this computer joins as an operator"],
+  ["agents", "Your agents", "move along if this computer joins as an admin"],
+  ["secrets", "Your secrets", "are shared there if this computer joins as an admin"],
   [
     "addresses",
     "Addresses",

@@ -159,13 +159,21 @@ export function describeBehind(
 }
 
 export const ROLES = {
-  admin: { label: "Admin", can: "Full access, including adding and removing computers." },
-  operator: { label: "Operator", can: "Starts, stops, moves and hosts agents." },
-  worker: { label: "Worker", can: "Hosts and calls agents." },
-  observer: { label: "Observer", can: "Read-only access." },
+  admin: {
+    label: "Admin",
+    can: "An admin can do everything: run programs on your computers, use your secrets, and add or remove computers.",
+  },
+  worker: {
+    label: "Worker",
+    can: "A worker runs and calls agents, but can't start or change them.",
+  },
+  observer: {
+    label: "Observer",
+    can: "An observer can only look. It sees no commands, variables or logs.",
+  },
 } as const satisfies Record<Role, { label: string; can: string }>;
 
-export const ROLE_ORDER = ["admin", "operator", "worker", "observer"] as const satisfies Role[];
+export const ROLE_ORDER = ["admin", "worker", "observer"] as const satisfies Role[];
 
 export const FOUND_BY = {
   mdns: "on this network",

@@ -317,7 +317,11 @@ written_files: { [key in string]: WrittenFiles },
 /**
  * Reasons why the adoption is not possible, as sentences that each name a remedy.
  */
-obstacles: Array<string>, };
+obstacles: Array<string>, 
+/**
+ * Sentences on the ports that open in addition to those of the engine.
+ */
+new_ports?: Array<string>, };
 
 /**
  * Part of an `AdoptionsPreview` for one stack.
@@ -424,7 +428,8 @@ left_out: Array<string>, };
  */
 export type AgentExit = { reason: ExitReason, 
 /**
- * Last lines of output, oldest first.
+ * Last lines of output, oldest first. Empty in a status, because every member gets that. A
+ * client that may read the agent's log fills them in from there.
  */
 tail: Array<string>, 
 /**
@@ -554,7 +559,12 @@ search?: string,
 /**
  * Only lines before this position are returned; default: the end of the log.
  */
-before?: LogPosition, };
+before?: LogPosition, 
+/**
+ * `true` picks from those lines what the program wrote last before its latest failure; default
+ * `false`.
+ */
+last_failure?: boolean, };
 
 /**
  * Phase of an agent instance on its node.
@@ -610,7 +620,11 @@ mcp?: McpOptions | null,
  * Exceptions from the default probes, each as `[SERVICE=]off` or `[SERVICE=][PORT]/PATH`. A
  * change needs no restart.
  */
-probes?: Array<string>, };
+probes?: Array<string>, 
+/**
+ * `true` if the private parts were left out, because the reader may not run the agent.
+ */
+redacted?: boolean, };
 
 /**
  * State of an agent as JSON text, in which numbers keep their digits.
@@ -1510,7 +1524,7 @@ reservation?: ReservationTerms, };
  * Members that the owner of a secret or an agent trusts. This depends only on the owner's choice
  * and on the roles that admins grant, so a member cannot add itself.
  */
-export type Audience = "operators" | { "only": Array<string> };
+export type Audience = "admins" | { "only": Array<string> };
 
 /**
  * Audits the ledger: recomputes every balance and reports discrepancies.
@@ -3099,7 +3113,7 @@ unconfirmed: Array<string>, };
 /**
  * Rights of a paired device. It never gets more rights than the computer that it is paired with.
  */
-export type DeviceRole = "observer" | "responder" | "operator";
+export type DeviceRole = "observer" | "responder" | "admin";
 
 /**
  * Paired device, without its key.
@@ -7177,7 +7191,11 @@ seen: number,
 /**
  * Whether a user of the nearby node has asked this node to join its cluster.
  */
-offers: boolean, };
+offers: boolean, 
+/**
+ * `true` if the versions of Covey are too far apart for pairing.
+ */
+incompatible?: boolean, };
 
 /**
  * Interface of a service in one network.
@@ -8431,7 +8449,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "cut_off" | "node_down" | "disk_full" | "disk_failing" | "data_damaged" | "no_quorum" | "engine_silent" | "clock_ahead" | "unknown_network" | "internal_error" | "agent_unhealthy" | "agent_unplaced" | "no_failover" | "update_failed" | "update_pending" | "operation_failed" | "schedule_failed" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "data_unconfirmed" | "no_snapshots" | "originals_differ" | "foreign_container" | "backup_failed" | "address_down" | "unreachable" | "port_blocked" | "https_failing" | "secret_exposed" | "admin_claimed" | "reservation_contested" | "notifications_failing" | "threshold" | "files_replaced" | "files_left_behind";
+export type ProblemKind = "duplicate_identity" | "cut_off" | "node_down" | "disk_full" | "disk_failing" | "data_damaged" | "no_quorum" | "engine_silent" | "clock_ahead" | "unknown_network" | "internal_error" | "agent_unhealthy" | "agent_unplaced" | "no_failover" | "update_failed" | "update_pending" | "operation_failed" | "schedule_failed" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "data_unconfirmed" | "no_snapshots" | "originals_differ" | "foreign_container" | "backup_failed" | "address_down" | "unreachable" | "port_blocked" | "https_failing" | "secret_exposed" | "admin_claimed" | "reservation_contested" | "notifications_failing" | "threshold" | "files_replaced" | "files_left_behind" | "version_refused";
 
 /**
  * Severity of a problem, the most severe first.
@@ -10139,7 +10157,7 @@ export type RevokeModelKey = { name: string, };
 /**
  * Role of a member; includes the permissions of all preceding roles.
  */
-export type Role = "observer" | "worker" | "operator" | "admin";
+export type Role = "observer" | "worker" | "admin";
 
 /**
  * Updates an agent to an earlier specification, which becomes its latest version. By default, the
@@ -11721,7 +11739,12 @@ replace?: boolean,
  * Time to wait for a quorum if the agent is exclusive and no majority of the voters is
  * reachable, in milliseconds: default 0, at most 600,000.
  */
-wait_for_quorum_ms?: number, };
+wait_for_quorum_ms?: number, 
+/**
+ * Values for the secrets of the agent, which are set only if the start is accepted. Covey
+ * removes a secret that is created this way once nothing uses it.
+ */
+secrets?: Record<string, string>, };
 
 /**
  * Starts a backup.
@@ -11920,7 +11943,12 @@ pin?: string,
 /**
  * Folder of this computer: an absolute path, or a path that begins with `~`.
  */
-folder: string, };
+folder: string, 
+/**
+ * Values for the secrets of the agent, which are set only if the start is accepted. Covey
+ * removes a secret that is created this way once nothing uses it.
+ */
+secrets?: Record<string, string>, };
 
 /**
  * Starts a workflow: steps that depend on others, and undo their effects after a failure.
@@ -11998,11 +12026,7 @@ balance: number, };
  * Status of this node and its cluster, in one row.
  */
 export type StatusView = { node: string, name: string, cluster: string, cluster_name: string, role: Role, 
-/**
- * Default role of the next admitted node: `admin` until the cluster has two, so that it
- * survives the loss of either.
- */
-default_role: Role, version: string, 
+version: string, 
 /**
  * Number of live members, including this node.
  */
@@ -13603,26 +13627,26 @@ export type Topics = {
 
 /** Every command, in the order in which people should meet them. */
 export const COMMANDS = [
-  {"description":"Run a program, or one of the agents that come with Covey.","keywords":["run","create","new","deploy"],"name":"agent.start","role":"operator","tier":"t0","title":"Start an agent"},
+  {"description":"Run a program, or one of the agents that come with Covey.","keywords":["run","create","new","deploy"],"name":"agent.start","role":"admin","tier":"t0","title":"Start an agent"},
   {"description":"Compare all computers as hosts of an agent that is not started yet.","keywords":["plan","dry run","candidates","placement"],"name":"agent.preview","role":"observer","tier":"read","title":"Preview the start of an agent"},
-  {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"operator","tier":"t0","title":"Pack the files of an agent"},
-  {"description":"Remember from which files of this computer an agent was made.","keywords":["files","origin"],"name":"agent.record_sources","role":"operator","tier":"t0","title":"Record the sources of an agent"},
-  {"description":"List the files that have changed since this computer sent them.","keywords":["files","changed","outdated"],"name":"agent.unsent_edits","role":"operator","tier":"read","title":"List an agent's unsent edits"},
-  {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
+  {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"admin","tier":"t0","title":"Pack the files of an agent"},
+  {"description":"Remember from which files of this computer an agent was made.","keywords":["files","origin"],"name":"agent.record_sources","role":"admin","tier":"t0","title":"Record the sources of an agent"},
+  {"description":"List the files that have changed since this computer sent them.","keywords":["files","changed","outdated"],"name":"agent.unsent_edits","role":"admin","tier":"read","title":"List an agent's unsent edits"},
+  {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"admin","tier":"t1","title":"Update an agent"},
   {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
-  {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
-  {"description":"Go back, keep waiting, or keep a new version that does not answer.","keywords":["cancel","stuck","wait"],"name":"agent.decide","role":"operator","tier":"t1","title":"Decide about an update"},
-  {"description":"Pull the newest images under the tags of an agent, and update it to them.","keywords":["upgrade","docker","latest","digest"],"name":"agent.pull","role":"operator","tier":"t1","title":"Update the images of an agent"},
+  {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"admin","tier":"t1","title":"Roll an agent back"},
+  {"description":"Go back, keep waiting, or keep a new version that does not answer.","keywords":["cancel","stuck","wait"],"name":"agent.decide","role":"admin","tier":"t1","title":"Decide about an update"},
+  {"description":"Pull the newest images under the tags of an agent, and update it to them.","keywords":["upgrade","docker","latest","digest"],"name":"agent.pull","role":"admin","tier":"t1","title":"Update the images of an agent"},
   {"description":"List the images of an agent, and their updates.","keywords":["docker","outdated","tags"],"name":"agent.images","role":"observer","tier":"read","title":"List the images of an agent"},
-  {"description":"Ask the registries for newer images of an agent, without downloading them.","keywords":["docker","outdated","upgrade"],"name":"agent.check_images","role":"operator","tier":"t0","title":"Look for newer images"},
-  {"description":"Ignore the newer images of an agent, show them, or install them at night.","keywords":["automatic","watchtower","upgrade"],"name":"agent.set_updates","role":"operator","tier":"t0","title":"Choose how images are updated"},
-  {"description":"Store a login with which your computers pull private images.","keywords":["docker","private","ghcr"],"name":"registry.login","role":"operator","tier":"t0","title":"Add a registry login"},
-  {"description":"Stop an agent and keep its specification.","keywords":["halt","end","pause","suspend"],"name":"agent.stop","role":"operator","tier":"t1","title":"Stop an agent"},
-  {"description":"Start a stopped agent again, with the state that it exported.","keywords":["continue","start","wake"],"name":"agent.resume","role":"operator","tier":"t0","title":"Resume an agent"},
-  {"description":"Restart an agent, or start one that stopped or failed.","keywords":["again","reset","resume"],"name":"agent.restart","role":"operator","tier":"t1","title":"Restart an agent"},
-  {"description":"Pin an agent to a computer, or place it automatically.","keywords":["migrate","place","pin","relocate"],"name":"agent.move","role":"operator","tier":"t1","title":"Move an agent"},
-  {"description":"Stop an agent and delete its specification.","keywords":["delete","retire","rm"],"name":"agent.remove","role":"operator","tier":"t1","title":"Remove an agent"},
-  {"description":"Bring back an agent that was removed on this computer, with its state or files.","keywords":["undelete","restore","rm"],"name":"agent.undo_remove","role":"operator","tier":"t0","title":"Undo the removal of an agent"},
+  {"description":"Ask the registries for newer images of an agent, without downloading them.","keywords":["docker","outdated","upgrade"],"name":"agent.check_images","role":"admin","tier":"t0","title":"Look for newer images"},
+  {"description":"Ignore the newer images of an agent, show them, or install them at night.","keywords":["automatic","watchtower","upgrade"],"name":"agent.set_updates","role":"admin","tier":"t0","title":"Choose how images are updated"},
+  {"description":"Store a login with which your computers pull private images.","keywords":["docker","private","ghcr"],"name":"registry.login","role":"admin","tier":"t0","title":"Add a registry login"},
+  {"description":"Stop an agent and keep its specification.","keywords":["halt","end","pause","suspend"],"name":"agent.stop","role":"admin","tier":"t1","title":"Stop an agent"},
+  {"description":"Start a stopped agent again, with the state that it exported.","keywords":["continue","start","wake"],"name":"agent.resume","role":"admin","tier":"t0","title":"Resume an agent"},
+  {"description":"Restart an agent, or start one that stopped or failed.","keywords":["again","reset","resume"],"name":"agent.restart","role":"admin","tier":"t1","title":"Restart an agent"},
+  {"description":"Pin an agent to a computer, or place it automatically.","keywords":["migrate","place","pin","relocate"],"name":"agent.move","role":"admin","tier":"t1","title":"Move an agent"},
+  {"description":"Stop an agent and delete its specification.","keywords":["delete","retire","rm"],"name":"agent.remove","role":"admin","tier":"t1","title":"Remove an agent"},
+  {"description":"Bring back an agent that was removed on this computer, with its state or files.","keywords":["undelete","restore","rm"],"name":"agent.undo_remove","role":"admin","tier":"t0","title":"Undo the removal of an agent"},
   {"description":"Send an agent a message and wait for its answer.","keywords":["message","send","request","test"],"name":"agent.call","role":"worker","tier":"t0","title":"Call an agent"},
   {"description":"Send an agent a message without an answer.","keywords":["message","send","cast","fire and forget"],"name":"agent.notify","role":"worker","tier":"t0","title":"Notify an agent"},
   {"description":"Send one message to many agents, selected by name or by what they offer, and list each outcome.","keywords":["broadcast","multicast","fan out"],"name":"agent.broadcast","role":"worker","tier":"t0","title":"Call many agents"},
@@ -13638,53 +13662,53 @@ export const COMMANDS = [
   {"description":"List the locks that an agent holds or awaits, with their holders.","keywords":["lease","blocked","deadlock","waiting"],"name":"agent.locks","role":"observer","tier":"read","title":"Show an agent's locks"},
   {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
   {"description":"Return the icon that the web page of an agent names.","keywords":["favicon","logo"],"name":"agent.icon","role":"observer","tier":"read","title":"Show an app's icon"},
-  {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
-  {"description":"Show the current state of an agent, or the state in one of its snapshots.","keywords":["inspect","memory","snapshot","export"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
+  {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"admin","tier":"t1","title":"Restart one service"},
+  {"description":"Show the current state of an agent, or the state in one of its snapshots.","keywords":["inspect","memory","snapshot","export"],"name":"agent.state","role":"admin","tier":"read","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
-  {"description":"Open a terminal, or run a command, with the folder and the variables of a running agent.","keywords":["shell","console","ssh","terminal"],"name":"exec.open","role":"operator","tier":"t0","title":"Run a command in an agent"},
-  {"description":"Send input to a command in an agent, or resize its terminal.","keywords":["stdin","type"],"name":"exec.write","role":"operator","tier":"t0","title":"Send input to a command"},
-  {"description":"Take the next output of a command in an agent.","keywords":["stdout","exit code"],"name":"exec.read","role":"operator","tier":"read","title":"Read the output of a command"},
-  {"description":"End a command in an agent.","keywords":["hang up","kill"],"name":"exec.close","role":"operator","tier":"t0","title":"End a command"},
+  {"description":"Open a terminal, or run a command, with the folder and the variables of a running agent.","keywords":["shell","console","ssh","terminal"],"name":"exec.open","role":"admin","tier":"t0","title":"Run a command in an agent"},
+  {"description":"Send input to a command in an agent, or resize its terminal.","keywords":["stdin","type"],"name":"exec.write","role":"admin","tier":"t0","title":"Send input to a command"},
+  {"description":"Take the next output of a command in an agent.","keywords":["stdout","exit code"],"name":"exec.read","role":"admin","tier":"read","title":"Read the output of a command"},
+  {"description":"End a command in an agent.","keywords":["hang up","kill"],"name":"exec.close","role":"admin","tier":"t0","title":"End a command"},
   {"description":"List the newest snapshot and the conflicts of each agent, also of removed ones.","keywords":["backup","folder","removed"],"name":"data.list","role":"observer","tier":"read","title":"List the data of agents"},
   {"description":"List the snapshots of an agent's data on all computers.","keywords":["backup","history","conflict"],"name":"data.history","role":"observer","tier":"read","title":"List snapshots"},
-  {"description":"List one folder of a snapshot.","keywords":["backup","browse","ls"],"name":"data.files","role":"operator","tier":"read","title":"List the files of a snapshot"},
-  {"description":"List the files that differ between two snapshots.","keywords":["backup","changes","conflict"],"name":"data.diff","role":"operator","tier":"read","title":"Compare snapshots"},
-  {"description":"List the files and folders in a folder of this computer.","keywords":["browse","choose","ls"],"name":"folder.list","role":"operator","tier":"read","title":"List a folder"},
-  {"description":"Write the intact files of a snapshot to a folder of this computer.","keywords":["backup","data","save","copy"],"name":"data.get","role":"operator","tier":"t0","title":"Download a snapshot"},
-  {"description":"Replace the files of an agent by a copy of a folder; the present files stay in the history.","keywords":["upload","data","replace"],"name":"data.put","role":"operator","tier":"t1","title":"Put a folder into an agent"},
-  {"description":"Put back one path of a snapshot, or all its files; the present files stay in the history.","keywords":["backup","data","undelete","undo","file"],"name":"data.restore","role":"operator","tier":"t1","title":"Restore a snapshot"},
-  {"description":"List the edits in the original folders of a stack that it does not use yet.","keywords":["stack","config","changes"],"name":"data.edits","role":"operator","tier":"read","title":"List edited files"},
-  {"description":"Restart a stack with the files that were edited in its original folders.","keywords":["stack","config","conflict"],"name":"data.send","role":"operator","tier":"t1","title":"Send edited files"},
-  {"description":"Delete the other side of a conflict, or the data of a removed agent.","keywords":["data","conflict","space"],"name":"data.discard","role":"operator","tier":"t1","title":"Discard a snapshot"},
-  {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"operator","tier":"t1","title":"Start an agent without its newest data"},
-  {"description":"Start several waiting agents from their best reachable snapshots, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.continue","role":"operator","tier":"t1","title":"Continue anyway"},
-  {"description":"Let an agent, or the agents of a computer, continue even if the last changes may be missing.","keywords":["unattended","waiting","failover"],"name":"data.set_unattended","role":"operator","tier":"t1","title":"Continue without asking"},
-  {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
-  {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"operator","tier":"read","title":"Show a stack's mounts"},
-  {"description":"Show where this computer keeps its snapshots, and how much space is free there.","keywords":["space","storage","folder"],"name":"data.disk","role":"operator","tier":"read","title":"Show the disk for snapshots"},
-  {"description":"Move the snapshots of this computer to another disk, or give up a disk that is lost.","keywords":["space","storage","full","folder"],"name":"data.set_disk","role":"operator","tier":"t1","title":"Choose the disk for snapshots"},
-  {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"operator","tier":"read","title":"List leftover files"},
-  {"description":"Write the files that an agent or a job left to a folder of this computer.","keywords":["recover","lost","results"],"name":"leftover.get","role":"operator","tier":"t0","title":"Download leftover files"},
-  {"description":"Delete the files that an agent or a job left.","keywords":["space","excluded"],"name":"leftover.remove","role":"operator","tier":"t1","title":"Delete leftover files"},
+  {"description":"List one folder of a snapshot.","keywords":["backup","browse","ls"],"name":"data.files","role":"admin","tier":"read","title":"List the files of a snapshot"},
+  {"description":"List the files that differ between two snapshots.","keywords":["backup","changes","conflict"],"name":"data.diff","role":"admin","tier":"read","title":"Compare snapshots"},
+  {"description":"List the files and folders in a folder of this computer.","keywords":["browse","choose","ls"],"name":"folder.list","role":"admin","tier":"read","title":"List a folder"},
+  {"description":"Write the intact files of a snapshot to a folder of this computer.","keywords":["backup","data","save","copy"],"name":"data.get","role":"admin","tier":"t0","title":"Download a snapshot"},
+  {"description":"Replace the files of an agent by a copy of a folder; the present files stay in the history.","keywords":["upload","data","replace"],"name":"data.put","role":"admin","tier":"t1","title":"Put a folder into an agent"},
+  {"description":"Put back one path of a snapshot, or all its files; the present files stay in the history.","keywords":["backup","data","undelete","undo","file"],"name":"data.restore","role":"admin","tier":"t1","title":"Restore a snapshot"},
+  {"description":"List the edits in the original folders of a stack that it does not use yet.","keywords":["stack","config","changes"],"name":"data.edits","role":"admin","tier":"read","title":"List edited files"},
+  {"description":"Restart a stack with the files that were edited in its original folders.","keywords":["stack","config","conflict"],"name":"data.send","role":"admin","tier":"t1","title":"Send edited files"},
+  {"description":"Delete the other side of a conflict, or the data of a removed agent.","keywords":["data","conflict","space"],"name":"data.discard","role":"admin","tier":"t1","title":"Discard a snapshot"},
+  {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"admin","tier":"t1","title":"Start an agent without its newest data"},
+  {"description":"Start several waiting agents from their best reachable snapshots, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.continue","role":"admin","tier":"t1","title":"Continue anyway"},
+  {"description":"Let an agent, or the agents of a computer, continue even if the last changes may be missing.","keywords":["unattended","waiting","failover"],"name":"data.set_unattended","role":"admin","tier":"t1","title":"Continue without asking"},
+  {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"admin","tier":"t0","title":"Begin with existing files"},
+  {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"admin","tier":"read","title":"Show a stack's mounts"},
+  {"description":"Show where this computer keeps its snapshots, and how much space is free there.","keywords":["space","storage","folder"],"name":"data.disk","role":"admin","tier":"read","title":"Show the disk for snapshots"},
+  {"description":"Move the snapshots of this computer to another disk, or give up a disk that is lost.","keywords":["space","storage","full","folder"],"name":"data.set_disk","role":"admin","tier":"t1","title":"Choose the disk for snapshots"},
+  {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"admin","tier":"read","title":"List leftover files"},
+  {"description":"Write the files that an agent or a job left to a folder of this computer.","keywords":["recover","lost","results"],"name":"leftover.get","role":"admin","tier":"t0","title":"Download leftover files"},
+  {"description":"Delete the files that an agent or a job left.","keywords":["space","excluded"],"name":"leftover.remove","role":"admin","tier":"t1","title":"Delete leftover files"},
   {"description":"Submit tasks to any agents that offer this kind of work.","keywords":["work","job","queue","run"],"name":"task.submit","role":"worker","tier":"t0","title":"Submit tasks"},
   {"description":"Show the state and the result of a task.","keywords":["work","job","result"],"name":"task.get","role":"observer","tier":"read","title":"Show a task"},
   {"description":"List open and recent tasks, newest first.","keywords":["work","jobs","queue"],"name":"task.list","role":"observer","tier":"read","title":"List tasks"},
   {"description":"Wait until tasks end, and return their results.","keywords":["work","job","result"],"name":"task.wait","role":"observer","tier":"read","title":"Wait for tasks"},
   {"description":"Cancel open tasks.","keywords":["abort","stop","job"],"name":"task.cancel","role":"worker","tier":"t0","title":"Cancel tasks"},
-  {"description":"Run commands, each once on the least busy computer.","keywords":["job","execute","batch","remote","ssh"],"name":"job.run","role":"operator","tier":"t0","title":"Run a job"},
+  {"description":"Run commands, each once on the least busy computer.","keywords":["job","execute","batch","remote","ssh"],"name":"job.run","role":"admin","tier":"t0","title":"Run a job"},
   {"description":"Show a command that a computer runs, and its result.","keywords":["run","exit code","result"],"name":"job.get","role":"observer","tier":"read","title":"Show a job"},
   {"description":"List the commands that computers run or have run, newest first.","keywords":["run","batch"],"name":"job.list","role":"observer","tier":"read","title":"List jobs"},
   {"description":"Show the end of the output of a job, also while the job runs.","keywords":["run","log","stdout"],"name":"job.output","role":"observer","tier":"read","title":"Show the output of a job"},
-  {"description":"Run a command once, or once for each file, and write the results to a folder of this computer.","keywords":["map","convert","many files","parallel"],"name":"map.start","role":"operator","tier":"t0","title":"Run a job with files"},
-  {"description":"Count the files, and list the first commands.","keywords":["map","dry run"],"name":"map.preview","role":"operator","tier":"read","title":"Preview a job for many files"},
+  {"description":"Run a command once, or once for each file, and write the results to a folder of this computer.","keywords":["map","convert","many files","parallel"],"name":"map.start","role":"admin","tier":"t0","title":"Run a job with files"},
+  {"description":"Count the files, and list the first commands.","keywords":["map","dry run"],"name":"map.preview","role":"admin","tier":"read","title":"Preview a job for many files"},
   {"description":"List maps and single jobs with their progress.","keywords":["batch","progress"],"name":"map.list","role":"observer","tier":"read","title":"List maps and jobs"},
   {"description":"List the jobs of a map, failed ones first.","keywords":["batch","failed"],"name":"map.items","role":"observer","tier":"read","title":"List the jobs of a map"},
-  {"description":"End a job, or all open jobs of a map; results so far are kept.","keywords":["batch","map","abort","stop"],"name":"map.cancel","role":"operator","tier":"t0","title":"Cancel a job"},
-  {"description":"Run the failed and cancelled jobs of a map again.","keywords":["batch","map","continue","retry"],"name":"map.resume","role":"operator","tier":"t0","title":"Resume a job"},
-  {"description":"Run an ended job again, with the same command and files.","keywords":["map","rerun","repeat"],"name":"map.repeat","role":"operator","tier":"t0","title":"Run a job again"},
+  {"description":"End a job, or all open jobs of a map; results so far are kept.","keywords":["batch","map","abort","stop"],"name":"map.cancel","role":"admin","tier":"t0","title":"Cancel a job"},
+  {"description":"Run the failed and cancelled jobs of a map again.","keywords":["batch","map","continue","retry"],"name":"map.resume","role":"admin","tier":"t0","title":"Resume a job"},
+  {"description":"Run an ended job again, with the same command and files.","keywords":["map","rerun","repeat"],"name":"map.repeat","role":"admin","tier":"t0","title":"Run a job again"},
   {"description":"Show the task queues, their strategies, and the load of each agent.","keywords":["load","distribution","agents","in flight"],"name":"balancer.get","role":"observer","tier":"read","title":"Show the task balancer"},
   {"description":"Simulate a burst of tasks under the current loads, with the current and another strategy.","keywords":["what if","simulate","compare"],"name":"balancer.preview","role":"observer","tier":"read","title":"Preview a strategy"},
-  {"description":"Choose how agents are selected for the tasks of one queue, or of all.","keywords":["round robin","least loaded","power of two"],"name":"balancer.set","role":"operator","tier":"t1","title":"Choose a strategy"},
+  {"description":"Choose how agents are selected for the tasks of one queue, or of all.","keywords":["round robin","least loaded","power of two"],"name":"balancer.set","role":"admin","tier":"t1","title":"Choose a strategy"},
   {"description":"List all members of the cluster.","keywords":["ls","show","members"],"name":"node.list","role":"observer","tier":"read","title":"List computers"},
   {"description":"Summarize this computer and its cluster.","keywords":["overview","health","problems"],"name":"status.get","role":"observer","tier":"read","title":"Show the status"},
   {"description":"Explain why computers are not found or not reachable, and how to fix it.","keywords":["diagnose","problems","firewall","multicast","discovery","network"],"name":"doctor.run","role":"observer","tier":"read","title":"Run the doctor"},
@@ -13702,11 +13726,11 @@ export const COMMANDS = [
   {"description":"List what moves with this computer to another cluster, and what is archived.","keywords":["join","merge","leave","conflict"],"name":"cluster.plan","role":"observer","tier":"read","title":"Preview a join"},
   {"description":"List the archives of clusters that this computer left.","keywords":["old cluster","left","history"],"name":"archive.list","role":"observer","tier":"read","title":"List archives"},
   {"description":"Show the settings, locks, counters, variables and more of a former cluster.","keywords":["old cluster","export"],"name":"archive.get","role":"observer","tier":"read","title":"Show an archive"},
-  {"description":"Restore the contents of an archive that this cluster lacks, and list conflicts.","keywords":["restore","import","merge","conflict"],"name":"archive.replay","role":"operator","tier":"t1","title":"Restore an archive"},
+  {"description":"Restore the contents of an archive that this cluster lacks, and list conflicts.","keywords":["restore","import","merge","conflict"],"name":"archive.replay","role":"admin","tier":"t1","title":"Restore an archive"},
   {"description":"Remove a computer from the cluster for good.","keywords":["evict","ban","kick","remove","lost","stolen","theft"],"name":"member.revoke","role":"admin","tier":"t2","title":"Remove a member"},
-  {"description":"List the secrets, data, logs and admitted members of a computer, also after its removal.","keywords":["lost","stolen","theft"],"name":"member.exposure","role":"operator","tier":"read","title":"Show what a lost computer held"},
-  {"description":"List the agents, snapshots and duties that still depend on a computer.","keywords":["remove","plan","decommission"],"name":"node.retirement","role":"operator","tier":"read","title":"Preview a retirement"},
-  {"description":"Move all agents and snapshots off a computer, and then remove it from the cluster.","keywords":["remove","sell","replace","decommission"],"name":"node.retire","role":"operator","tier":"t2","title":"Retire a computer"},
+  {"description":"List the secrets, data, logs and admitted members of a computer, also after its removal.","keywords":["lost","stolen","theft"],"name":"member.exposure","role":"admin","tier":"read","title":"Show what a lost computer held"},
+  {"description":"List the agents, snapshots and duties that still depend on a computer.","keywords":["remove","plan","decommission"],"name":"node.retirement","role":"admin","tier":"read","title":"Preview a retirement"},
+  {"description":"Move all agents and snapshots off a computer, and then remove it from the cluster.","keywords":["remove","sell","replace","decommission"],"name":"node.retire","role":"admin","tier":"t2","title":"Retire a computer"},
   {"description":"Change the permissions of a member.","keywords":["admin","operator","worker","observer","promote","demote","permission"],"name":"member.role","role":"admin","tier":"t1","title":"Change the role of a member"},
   {"description":"List the computers that made themselves admins, and those that have not confirmed it.","keywords":["lost","last admin"],"name":"succession.get","role":"observer","tier":"read","title":"Show the succession of admins"},
   {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
@@ -13714,8 +13738,8 @@ export const COMMANDS = [
   {"description":"List the computers on which Covey starts by itself after a reboot.","keywords":["boot","login","service"],"name":"node.autostart","role":"observer","tier":"read","title":"Show how Covey starts"},
   {"description":"Install the service that starts Covey with this computer.","keywords":["autostart","reboot","systemd"],"name":"node.enable_autostart","role":"observer","tier":"t0","title":"Start Covey at boot"},
   {"description":"List the new computer of each agent if this computer were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a computer"},
-  {"description":"Move its stacks to another computer, check them there, and move them back.","keywords":["drill","failover","test","rehearse"],"name":"node.drill","role":"operator","tier":"t1","title":"Test the failover of a computer"},
-  {"description":"Read or search the newest log lines of a computer.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"operator","tier":"read","title":"Read a computer's log"},
+  {"description":"Move its stacks to another computer, check them there, and move them back.","keywords":["drill","failover","test","rehearse"],"name":"node.drill","role":"admin","tier":"t1","title":"Test the failover of a computer"},
+  {"description":"Read or search the newest log lines of a computer.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"admin","tier":"read","title":"Read a computer's log"},
   {"description":"Change the name of this computer.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this computer"},
   {"description":"Replace the labels of this computer, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this computer"},
   {"description":"Choose between agents of this computer's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
@@ -13727,13 +13751,13 @@ export const COMMANDS = [
   {"description":"Stop the computers of the demo, and delete their files.","keywords":["quit","close"],"name":"demo.end","role":"observer","tier":"t0","title":"End the demo"},
   {"description":"Sign out all other browsers and programs that control this computer.","keywords":["rotate","new","password","leak","sign out"],"name":"token.replace","role":"observer","tier":"t1","title":"Replace the access token"},
   {"description":"Stop Covey on this computer gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop Covey here"},
-  {"description":"Exclude a computer from new placements, or include it again.","keywords":["schedule","maintenance","cordon","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Close a computer to new agents"},
-  {"description":"Move all agents off a computer before a deadline.","keywords":["drain","evacuate","maintenance","empty"],"name":"node.drain","role":"operator","tier":"t1","title":"Move all agents off a computer"},
-  {"description":"Send a wake-up signal to a computer that sleeps or is off.","keywords":["lan","magic packet","sleep","start","boot","power"],"name":"node.wake","role":"operator","tier":"t0","title":"Wake a computer"},
-  {"description":"Keep running agents on their computers, or resume placement.","keywords":["emergency","stop","halt","hold","moves","unfreeze","resume"],"name":"placement.freeze","role":"operator","tier":"t0","title":"Freeze placement"},
+  {"description":"Exclude a computer from new placements, or include it again.","keywords":["schedule","maintenance","cordon","uncordon"],"name":"node.cordon","role":"admin","tier":"t1","title":"Close a computer to new agents"},
+  {"description":"Move all agents off a computer before a deadline.","keywords":["drain","evacuate","maintenance","empty"],"name":"node.drain","role":"admin","tier":"t1","title":"Move all agents off a computer"},
+  {"description":"Send a wake-up signal to a computer that sleeps or is off.","keywords":["lan","magic packet","sleep","start","boot","power"],"name":"node.wake","role":"admin","tier":"t0","title":"Wake a computer"},
+  {"description":"Keep running agents on their computers, or resume placement.","keywords":["emergency","stop","halt","hold","moves","unfreeze","resume"],"name":"placement.freeze","role":"admin","tier":"t0","title":"Freeze placement"},
   {"description":"List the moves that would balance the cluster.","keywords":["plan","even","spread"],"name":"rebalance.preview","role":"observer","tier":"read","title":"Preview a rebalance"},
-  {"description":"Move agents as previewed, one per interval.","keywords":["even","balance"],"name":"rebalance.start","role":"operator","tier":"t1","title":"Start rebalancing"},
-  {"description":"Pause, resume or stop the current rebalance.","keywords":["pause","resume","abort"],"name":"rebalance.steer","role":"operator","tier":"t0","title":"Control rebalancing"},
+  {"description":"Move agents as previewed, one per interval.","keywords":["even","balance"],"name":"rebalance.start","role":"admin","tier":"t1","title":"Start rebalancing"},
+  {"description":"Pause, resume or stop the current rebalance.","keywords":["pause","resume","abort"],"name":"rebalance.steer","role":"admin","tier":"t0","title":"Control rebalancing"},
   {"description":"Show the moves of the current rebalance and their progress.","keywords":["progress","plan"],"name":"rebalance.get","role":"observer","tier":"read","title":"Show rebalancing"},
   {"description":"Send a message to every subscriber of a topic.","keywords":["message","event","broadcast","pubsub"],"name":"topic.publish","role":"worker","tier":"t0","title":"Publish on a topic"},
   {"description":"Subscribe an agent of this computer to a topic.","keywords":["listen","pubsub"],"name":"topic.subscribe","role":"worker","tier":"t0","title":"Subscribe to a topic"},
@@ -13751,8 +13775,8 @@ export const COMMANDS = [
   {"description":"List the computers and agents of a group.","keywords":["owners","who"],"name":"group.members","role":"observer","tier":"read","title":"List the members of a group"},
   {"description":"List all groups with members.","keywords":["ls","show"],"name":"group.list","role":"observer","tier":"read","title":"List groups"},
   {"description":"List namespaces with their names and agents on each computer.","keywords":["ls","show","statistics"],"name":"namespace.list","role":"observer","tier":"read","title":"List namespaces"},
-  {"description":"Keep the names of a namespace local to each computer, replicated, or unique by consensus.","keywords":["backend","local","replicated","consensus","exclusive"],"name":"namespace.set","role":"operator","tier":"t1","title":"Choose the backend of a namespace"},
-  {"description":"Remove every name and agent of a namespace, on every computer.","keywords":["delete","remove","purge","clear"],"name":"namespace.clean","role":"operator","tier":"t2","title":"Clean up a namespace"},
+  {"description":"Keep the names of a namespace local to each computer, replicated, or unique by consensus.","keywords":["backend","local","replicated","consensus","exclusive"],"name":"namespace.set","role":"admin","tier":"t1","title":"Choose the backend of a namespace"},
+  {"description":"Remove every name and agent of a namespace, on every computer.","keywords":["delete","remove","purge","clear"],"name":"namespace.clean","role":"admin","tier":"t2","title":"Clean up a namespace"},
   {"description":"Show the Raft group with its locks, elections, barriers, counters and variables.","keywords":["consensus","raft","leader","quorum","voters"],"name":"coordination.get","role":"observer","tier":"read","title":"Show coordination"},
   {"description":"Show what a forced recovery on this computer would keep, and what it may lose.","keywords":["quorum","majority","disaster"],"name":"coordination.recovery","role":"observer","tier":"read","title":"Preview a forced recovery"},
   {"description":"Recover the Raft group from this computer's data, without computers that are lost for good.","keywords":["quorum","majority","disaster","unsafe"],"name":"coordination.recover","role":"admin","tier":"t2","title":"Force a recovery"},
@@ -13760,10 +13784,10 @@ export const COMMANDS = [
   {"description":"Acquire a lock or a permit, or stand for election; optionally wait in the queue.","keywords":["mutex","lease","election","campaign","semaphore"],"name":"lease.acquire","role":"worker","tier":"t0","title":"Acquire a lock"},
   {"description":"Renew the lease of a lock, an election or a permit.","keywords":["keep","extend","lease"],"name":"lease.renew","role":"worker","tier":"t0","title":"Renew a lock"},
   {"description":"Release a lock, an election or a permit to the next in the queue.","keywords":["unlock","free","resign"],"name":"lease.release","role":"worker","tier":"t1","title":"Release a lock"},
-  {"description":"Revoke the lease of a holder: its token is fenced, and the next in the queue follows.","keywords":["force","unlock","depose","break","evict"],"name":"lease.revoke","role":"operator","tier":"t1","title":"Revoke a lock"},
+  {"description":"Revoke the lease of a holder: its token is fenced, and the next in the queue follows.","keywords":["force","unlock","depose","break","evict"],"name":"lease.revoke","role":"admin","tier":"t1","title":"Revoke a lock"},
   {"description":"Wait until a lock or an election has another holder.","keywords":["observe","leader"],"name":"lease.watch","role":"observer","tier":"read","title":"Watch a lock"},
   {"description":"Wait until all parties have arrived.","keywords":["rendezvous","sync"],"name":"barrier.wait","role":"worker","tier":"t0","title":"Wait at a barrier"},
-  {"description":"Break a barrier, and notify all waiting parties.","keywords":["cancel","abort","release"],"name":"barrier.break","role":"operator","tier":"t1","title":"Break a barrier"},
+  {"description":"Break a barrier, and notify all waiting parties.","keywords":["cancel","abort","release"],"name":"barrier.break","role":"admin","tier":"t1","title":"Break a barrier"},
   {"description":"Add to a counter that loses no update.","keywords":["increment","count"],"name":"counter.add","role":"worker","tier":"t0","title":"Change a counter"},
   {"description":"Read the current value of a counter.","keywords":["value"],"name":"counter.get","role":"observer","tier":"read","title":"Read a counter"},
   {"description":"Remove a counter of scope cluster.","keywords":["delete","reset"],"name":"counter.remove","role":"worker","tier":"t1","title":"Remove a counter"},
@@ -13774,7 +13798,7 @@ export const COMMANDS = [
   {"description":"Remove a variable and its history.","keywords":["delete","unset"],"name":"variable.remove","role":"worker","tier":"t1","title":"Remove a variable"},
   {"description":"Propose an answer; the first committed one is final.","keywords":["consensus","decide","once"],"name":"decision.propose","role":"worker","tier":"t0","title":"Propose a decision"},
   {"description":"Read the answer to a question.","keywords":["consensus","decided"],"name":"decision.get","role":"observer","tier":"read","title":"Read a decision"},
-  {"description":"Delete the answer, so that the question can be decided again.","keywords":["delete","forget"],"name":"decision.reopen","role":"operator","tier":"t1","title":"Reopen a question"},
+  {"description":"Delete the answer, so that the question can be decided again.","keywords":["delete","forget"],"name":"decision.reopen","role":"admin","tier":"t1","title":"Reopen a question"},
   {"description":"Let agents, models and people vote, review or negotiate.","keywords":["vote","consensus","negotiate","allocate","coordinate","ballot"],"name":"session.start","role":"worker","tier":"t0","title":"Start a session"},
   {"description":"Show the participants, messages and result of a session.","keywords":["vote","tally","journal","evidence"],"name":"session.get","role":"observer","tier":"read","title":"Show a session"},
   {"description":"Ask the models of several computers the same question, and take the answer of the majority.","keywords":["second opinion","ai","llm","majority"],"name":"session.ask","role":"worker","tier":"t0","title":"Ask the models"},
@@ -13782,21 +13806,21 @@ export const COMMANDS = [
   {"description":"List running and recent sessions.","keywords":["ls","votes"],"name":"session.list","role":"observer","tier":"read","title":"List sessions"},
   {"description":"Wait until a session ends.","keywords":["result","await"],"name":"session.wait","role":"observer","tier":"read","title":"Wait for a session"},
   {"description":"Send a message to a session as an agent of this computer.","keywords":["vote","ballot","bid","answer"],"name":"session.answer","role":"worker","tier":"t0","title":"Answer in a session"},
-  {"description":"Cancel a session without a result, and notify waiting callers.","keywords":["abort","stop","end"],"name":"session.cancel","role":"operator","tier":"t1","title":"Cancel a session"},
-  {"description":"Rate an agent after a session; the rating determines its later weights.","keywords":["feedback","rate","weight","expertise"],"name":"session.assess","role":"operator","tier":"t0","title":"Rate a participant"},
+  {"description":"Cancel a session without a result, and notify waiting callers.","keywords":["abort","stop","end"],"name":"session.cancel","role":"admin","tier":"t1","title":"Cancel a session"},
+  {"description":"Rate an agent after a session; the rating determines its later weights.","keywords":["feedback","rate","weight","expertise"],"name":"session.assess","role":"admin","tier":"t0","title":"Rate a participant"},
   {"description":"List how often each agent answered in time, agreed with the results, and how it was rated.","keywords":["reputation","rank","track record","expertise"],"name":"session.records","role":"observer","tier":"read","title":"List participants"},
   {"description":"List the session protocols and their options.","keywords":["vote","kinds","options"],"name":"protocol.list","role":"observer","tier":"read","title":"List protocols"},
   {"description":"List all settings with their values on this computer and their authors.","keywords":["configuration","options","preferences"],"name":"setting.list","role":"observer","tier":"read","title":"Show the settings"},
-  {"description":"Set or unset settings for all computers or for one, without a restart.","keywords":["configure","set","unset","tune"],"name":"setting.change","role":"operator","tier":"t1","title":"Change settings"},
+  {"description":"Set or unset settings for all computers or for one, without a restart.","keywords":["configure","set","unset","tune"],"name":"setting.change","role":"admin","tier":"t1","title":"Change settings"},
   {"description":"Change settings of this computer until Covey stops.","keywords":["runtime","try","temporary"],"name":"setting.override","role":"observer","tier":"t0","title":"Change settings of this computer"},
   {"description":"List changes with author and time.","keywords":["history","audit","versions"],"name":"setting.history","role":"observer","tier":"read","title":"Show the history of the settings"},
   {"description":"List the differences between two versions.","keywords":["difference","compare"],"name":"setting.diff","role":"observer","tier":"read","title":"Compare versions of the settings"},
-  {"description":"Restore all settings of an earlier version, in one step.","keywords":["undo","restore","revert"],"name":"setting.roll_back","role":"operator","tier":"t1","title":"Roll back the settings"},
-  {"description":"Unset all settings of the cluster, in one step.","keywords":["defaults","clear"],"name":"setting.reset","role":"operator","tier":"t1","title":"Reset all settings"},
-  {"description":"Withdraw a change that is queued until enough computers are reachable.","keywords":["cancel","pending"],"name":"setting.withdraw","role":"operator","tier":"t0","title":"Withdraw a change of settings"},
+  {"description":"Restore all settings of an earlier version, in one step.","keywords":["undo","restore","revert"],"name":"setting.roll_back","role":"admin","tier":"t1","title":"Roll back the settings"},
+  {"description":"Unset all settings of the cluster, in one step.","keywords":["defaults","clear"],"name":"setting.reset","role":"admin","tier":"t1","title":"Reset all settings"},
+  {"description":"Withdraw a change that is queued until enough computers are reachable.","keywords":["cancel","pending"],"name":"setting.withdraw","role":"admin","tier":"t0","title":"Withdraw a change of settings"},
   {"description":"Show circuit breakers, bulkheads and rate limits for calls from this computer.","keywords":["circuit","breaker","bulkhead","rate","limit","throttle","quota"],"name":"guard.get","role":"observer","tier":"read","title":"Show the guards"},
-  {"description":"Close the circuit breaker of one agent, or of all, on every computer.","keywords":["circuit","breaker","close"],"name":"guard.reset","role":"operator","tier":"t1","title":"Reset a circuit breaker"},
-  {"description":"Reset a rate limit on every computer, for one caller or for all.","keywords":["limit","throttle","quota","refill"],"name":"rate.reset","role":"operator","tier":"t1","title":"Reset a rate limit"},
+  {"description":"Close the circuit breaker of one agent, or of all, on every computer.","keywords":["circuit","breaker","close"],"name":"guard.reset","role":"admin","tier":"t1","title":"Reset a circuit breaker"},
+  {"description":"Reset a rate limit on every computer, for one caller or for all.","keywords":["limit","throttle","quota","refill"],"name":"rate.reset","role":"admin","tier":"t1","title":"Reset a rate limit"},
   {"description":"Store application events, all or none, on this disk or also on another.","keywords":["publish","write","record","log"],"name":"event.append","role":"worker","tier":"t0","title":"Append events"},
   {"description":"Send an agent of this computer each later event of some kinds.","keywords":["listen","follow","notify"],"name":"event.subscribe","role":"worker","tier":"t0","title":"Subscribe to events"},
   {"description":"Send an agent of this computer no more events.","keywords":["stop","follow"],"name":"event.unsubscribe","role":"worker","tier":"t0","title":"Unsubscribe from events"},
@@ -13816,7 +13840,7 @@ export const COMMANDS = [
   {"description":"List open and recent auctions.","keywords":["market","ls","show"],"name":"auction.list","role":"observer","tier":"read","title":"List auctions"},
   {"description":"Show an auction with its bids and outcome.","keywords":["market","show","bids","outcome"],"name":"auction.get","role":"observer","tier":"read","title":"Show an auction"},
   {"description":"List the kinds of auctions with their rules and options.","keywords":["market","rules","options"],"name":"auction.kinds","role":"observer","tier":"read","title":"List kinds of auctions"},
-  {"description":"Keep a computer or a model to yourself for a time.","keywords":["book","gpu","calendar","share"],"name":"reservation.create","role":"operator","tier":"t0","title":"Reserve a computer"},
+  {"description":"Keep a computer or a model to yourself for a time.","keywords":["book","gpu","calendar","share"],"name":"reservation.create","role":"admin","tier":"t0","title":"Reserve a computer"},
   {"description":"End a reservation of this computer's user.","keywords":["free","return","calendar"],"name":"reservation.release","role":"worker","tier":"t1","title":"Give up a reservation"},
   {"description":"List present, future and recently ended reservations.","keywords":["calendar","booked","gpu"],"name":"reservation.list","role":"observer","tier":"read","title":"List reservations"},
   {"description":"Issue credits to an account at regular intervals.","keywords":["income","weekly","credits"],"name":"allowance.set","role":"admin","tier":"t1","title":"Set an allowance"},
@@ -13841,22 +13865,22 @@ export const COMMANDS = [
   {"description":"Show the latest value of every metric.","keywords":["top","busy","ps"],"name":"metrics.now","role":"observer","tier":"read","title":"Show current metrics"},
   {"description":"Export the metrics of every computer as CSV or JSON.","keywords":["csv","json","download"],"name":"metrics.export","role":"observer","tier":"read","title":"Export metrics"},
   {"description":"Show a token that reads only the metrics of the cluster.","keywords":["prometheus","grafana","scrape"],"name":"metrics.token","role":"observer","tier":"read","title":"Show the token for Prometheus"},
-  {"description":"Stop counting and notifying an open problem.","keywords":["acknowledge","alert","mute","silence"],"name":"problem.dismiss","role":"operator","tier":"t0","title":"Dismiss a problem"},
-  {"description":"Take back the dismissal of a problem.","keywords":["unmute"],"name":"problem.restore","role":"operator","tier":"t0","title":"Restore a problem"},
+  {"description":"Stop counting and notifying an open problem.","keywords":["acknowledge","alert","mute","silence"],"name":"problem.dismiss","role":"admin","tier":"t0","title":"Dismiss a problem"},
+  {"description":"Take back the dismissal of a problem.","keywords":["unmute"],"name":"problem.restore","role":"admin","tier":"t0","title":"Restore a problem"},
   {"description":"List the rules with their thresholds.","keywords":["alert","threshold","watch"],"name":"problem.rules","role":"observer","tier":"read","title":"Show the limits for problems"},
-  {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm","discord","gotify"],"name":"problem.test","role":"operator","tier":"t0","title":"Test the notifications"},
-  {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
-  {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
+  {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm","discord","gotify"],"name":"problem.test","role":"admin","tier":"t0","title":"Test the notifications"},
+  {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"admin","tier":"t0","title":"Set a secret"},
+  {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"admin","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},
-  {"description":"Give a secret the value from before its last change.","keywords":["undo","previous","token","password"],"name":"secret.revert","role":"operator","tier":"t1","title":"Revert a secret"},
-  {"description":"Remove a secret; running agents keep their variable.","keywords":["delete","token","password","key"],"name":"secret.remove","role":"operator","tier":"t1","title":"Remove a secret"},
+  {"description":"Give a secret the value from before its last change.","keywords":["undo","previous","token","password"],"name":"secret.revert","role":"admin","tier":"t1","title":"Revert a secret"},
+  {"description":"Remove a secret; running agents keep their variable.","keywords":["delete","token","password","key"],"name":"secret.remove","role":"admin","tier":"t1","title":"Remove a secret"},
   {"description":"List the newest traced requests, with their duration and errors.","keywords":["request","latency","span","slow"],"name":"trace.list","role":"observer","tier":"read","title":"List traces"},
   {"description":"Show each step of a request, on all computers, with its time.","keywords":["request","latency","span","slow"],"name":"trace.get","role":"observer","tier":"read","title":"Show a trace"},
-  {"description":"Run a command or a task at planned times, on one computer each time.","keywords":["cron","timer","nightly","periodic","job"],"name":"schedule.add","role":"operator","tier":"t0","title":"Add a schedule"},
+  {"description":"Run a command or a task at planned times, on one computer each time.","keywords":["cron","timer","nightly","periodic","job"],"name":"schedule.add","role":"admin","tier":"t0","title":"Add a schedule"},
   {"description":"List the next planned times of a cron line.","keywords":["cron","timer","next"],"name":"schedule.preview","role":"observer","tier":"read","title":"Preview a schedule"},
   {"description":"List schedules with their next and latest runs.","keywords":["cron","timer","nightly","periodic","job"],"name":"schedule.list","role":"observer","tier":"read","title":"List schedules"},
-  {"description":"Start the work of a schedule besides its planned times.","keywords":["cron","timer","start","trigger"],"name":"schedule.run","role":"operator","tier":"t0","title":"Run a schedule now"},
-  {"description":"Remove a schedule; its current run continues.","keywords":["cron","timer","delete"],"name":"schedule.remove","role":"operator","tier":"t1","title":"Remove a schedule"},
+  {"description":"Start the work of a schedule besides its planned times.","keywords":["cron","timer","start","trigger"],"name":"schedule.run","role":"admin","tier":"t0","title":"Run a schedule now"},
+  {"description":"Remove a schedule; its current run continues.","keywords":["cron","timer","delete"],"name":"schedule.remove","role":"admin","tier":"t1","title":"Remove a schedule"},
   {"description":"Ask people to approve, to choose or to fill in a form, and wait for the answer.","keywords":["approval","confirm","human","form"],"name":"person.ask","role":"worker","tier":"t0","title":"Ask people"},
   {"description":"Answer a question of an agent or a program; the first answer counts.","keywords":["approve","reject","choose","form"],"name":"person.answer","role":"worker","tier":"t0","title":"Answer a question"},
   {"description":"Set or remove the name of the person who uses a computer or a paired device.","keywords":["user","owner","people","who"],"name":"person.name","role":"observer","tier":"t0","title":"Name a person"},
@@ -13867,36 +13891,36 @@ export const COMMANDS = [
   {"description":"Show the certificates for HTTPS, and the addresses that they cover.","keywords":["https","tls","ssl","authority"],"name":"https.get","role":"observer","tier":"read","title":"Show the certificates"},
   {"description":"Create or replace the certificate of the cluster, which devices install once.","keywords":["tls","ssl","authority","ca","phone"],"name":"https.create","role":"admin","tier":"t1","title":"Turn on HTTPS"},
   {"description":"End HTTPS with the certificate of the cluster, also for paired devices.","keywords":["tls","ssl","authority","off"],"name":"https.remove","role":"admin","tier":"t1","title":"Remove the certificate of the cluster"},
-  {"description":"Serve HTTPS with a certificate that you have for a host name.","keywords":["tls","ssl","pem","renew"],"name":"https.add","role":"operator","tier":"t0","title":"Add your own certificate"},
+  {"description":"Serve HTTPS with a certificate that you have for a host name.","keywords":["tls","ssl","pem","renew"],"name":"https.add","role":"admin","tier":"t0","title":"Add your own certificate"},
   {"description":"Open the name of a service under your domain to the internet, close it, or choose its port.","keywords":["public","expose","port forwarding"],"name":"domain.service","role":"admin","tier":"t1","title":"Choose who reaches a service"},
   {"description":"List the devices that may open the panel of this computer.","keywords":["phone","tablet","browser"],"name":"device.list","role":"observer","tier":"read","title":"List paired devices"},
   {"description":"Create a QR code with which a phone or tablet opens the panel.","keywords":["phone","tablet","remote","mobile"],"name":"device.pair","role":"observer","tier":"t0","title":"Pair a device"},
   {"description":"End the access of a device to the panel.","keywords":["phone","lost","sign out","unpair"],"name":"device.revoke","role":"observer","tier":"t1","title":"Revoke a device"},
   {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
-  {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
+  {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"admin","tier":"t0","title":"Start a workflow from a file"},
   {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},
   {"description":"List running workflows and the latest ended ones.","keywords":["job","steps","pipeline","saga"],"name":"workflow.list","role":"observer","tier":"read","title":"List workflows"},
   {"description":"Stop the running steps of a workflow, and undo its effects.","keywords":["abort","stop","undo","pipeline"],"name":"workflow.cancel","role":"worker","tier":"t1","title":"Cancel a workflow"},
-  {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"operator","tier":"read","title":"Show the kind of a file"},
-  {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"operator","tier":"read","title":"Preview an import"},
-  {"description":"Measure the folders and volumes of a plan, and decide which get snapshots.","keywords":["bind","volume","size"],"name":"import.classify","role":"operator","tier":"read","title":"Classify the mounts of a plan"},
-  {"description":"List the agents and schedules that a plan would add, change and remove.","keywords":["diff","dry run","apply"],"name":"import.compare","role":"operator","tier":"read","title":"Compare a file with the cluster"},
-  {"description":"Add and change the agents and schedules of a compose file, a Procfile or an MCP configuration.","keywords":["apply","docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
-  {"description":"Read the compose files of a stack, and the names of its variables.","keywords":["yaml","env","docker"],"name":"stack.text","role":"operator","tier":"read","title":"Show the compose text of a stack"},
-  {"description":"List what a pasted or edited compose text would change.","keywords":["yaml","diff","dry run"],"name":"stack.plan","role":"operator","tier":"read","title":"Preview a compose text"},
-  {"description":"Start a stack from pasted compose text, or update one from its edited text.","keywords":["docker","yaml","paste","edit"],"name":"stack.apply","role":"operator","tier":"t1","title":"Add a compose stack"},
-  {"description":"List the lines that differ between the compose texts of two versions.","keywords":["yaml","diff","history"],"name":"stack.compare_versions","role":"operator","tier":"read","title":"Compare versions of a stack"},
-  {"description":"List the lines in which the files on this computer differ from the text that runs.","keywords":["yaml","diff","compose"],"name":"stack.compare_file","role":"operator","tier":"read","title":"Compare a stack with its file"},
-  {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"operator","tier":"t1","title":"Save a stack to its file"},
-  {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
+  {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"admin","tier":"read","title":"Show the kind of a file"},
+  {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"admin","tier":"read","title":"Preview an import"},
+  {"description":"Measure the folders and volumes of a plan, and decide which get snapshots.","keywords":["bind","volume","size"],"name":"import.classify","role":"admin","tier":"read","title":"Classify the mounts of a plan"},
+  {"description":"List the agents and schedules that a plan would add, change and remove.","keywords":["diff","dry run","apply"],"name":"import.compare","role":"admin","tier":"read","title":"Compare a file with the cluster"},
+  {"description":"Add and change the agents and schedules of a compose file, a Procfile or an MCP configuration.","keywords":["apply","docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"admin","tier":"t1","title":"Import a file"},
+  {"description":"Read the compose files of a stack, and the names of its variables.","keywords":["yaml","env","docker"],"name":"stack.text","role":"admin","tier":"read","title":"Show the compose text of a stack"},
+  {"description":"List what a pasted or edited compose text would change.","keywords":["yaml","diff","dry run"],"name":"stack.plan","role":"admin","tier":"read","title":"Preview a compose text"},
+  {"description":"Start a stack from pasted compose text, or update one from its edited text.","keywords":["docker","yaml","paste","edit"],"name":"stack.apply","role":"admin","tier":"t1","title":"Add a compose stack"},
+  {"description":"List the lines that differ between the compose texts of two versions.","keywords":["yaml","diff","history"],"name":"stack.compare_versions","role":"admin","tier":"read","title":"Compare versions of a stack"},
+  {"description":"List the lines in which the files on this computer differ from the text that runs.","keywords":["yaml","diff","compose"],"name":"stack.compare_file","role":"admin","tier":"read","title":"Compare a stack with its file"},
+  {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"admin","tier":"t1","title":"Save a stack to its file"},
+  {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"admin","tier":"read","title":"List the stacks of Compose"},
   {"description":"Show the step of each adoption and release here, and on the computers that you manage.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
-  {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
-  {"description":"Plan the adoption of several stacks of Docker Compose, and their order.","keywords":["docker","compose","all"],"name":"stack.preview_adoptions","role":"operator","tier":"read","title":"Preview adoptions"},
-  {"description":"Take over several stacks of Docker Compose with their data, one after another.","keywords":["docker","compose","all"],"name":"stack.adopt","role":"operator","tier":"t1","title":"Adopt stacks"},
-  {"description":"List the files that the release of stacks would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
-  {"description":"Stop stacks, and leave their data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release stacks"},
+  {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"admin","tier":"t0","title":"Cancel an adoption"},
+  {"description":"Plan the adoption of several stacks of Docker Compose, and their order.","keywords":["docker","compose","all"],"name":"stack.preview_adoptions","role":"admin","tier":"read","title":"Preview adoptions"},
+  {"description":"Take over several stacks of Docker Compose with their data, one after another.","keywords":["docker","compose","all"],"name":"stack.adopt","role":"admin","tier":"t1","title":"Adopt stacks"},
+  {"description":"List the files that the release of stacks would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"admin","tier":"read","title":"Preview a release"},
+  {"description":"Stop stacks, and leave their data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"admin","tier":"t1","title":"Release stacks"},
   {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
-  {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"operator","tier":"t1","title":"Change the class of a mount"},
+  {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"admin","tier":"t1","title":"Change the class of a mount"},
   {"description":"List the DNS providers through which Covey can get a certificate.","keywords":["acme","cloudflare","domain"],"name":"domain.providers","role":"observer","tier":"read","title":"List DNS providers"},
   {"description":"Give services names under your domain, with a certificate that every browser trusts.","keywords":["https","acme","letsencrypt","dns","token"],"name":"domain.set","role":"admin","tier":"t0","title":"Use your own domain"},
   {"description":"Request a new certificate now.","keywords":["https","acme","retry","expired"],"name":"domain.renew","role":"admin","tier":"t0","title":"Renew the domain's certificate"},
@@ -13927,13 +13951,13 @@ export const COMMANDS = [
   {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"read","title":"List models"},
   {"description":"Send a chat to a model, and wait for the answer.","keywords":["ai","llm","ask","ollama","openai"],"name":"model.chat","role":"worker","tier":"t0","title":"Chat with a model"},
   {"description":"List the assistants that have a key for this computer, with their tools.","keywords":["mcp","token","access"],"name":"assistant.keys","role":"observer","tier":"read","title":"List the keys of assistants"},
-  {"description":"Create a key that opens chosen servers and tools on this computer.","keywords":["mcp","token","connect","http"],"name":"assistant.add_key","role":"operator","tier":"t0","title":"Create a key for an assistant"},
-  {"description":"Replace a key by a new one for the same tools.","keywords":["mcp","token","rotate","leaked"],"name":"assistant.replace_key","role":"operator","tier":"t1","title":"Replace the key of an assistant"},
+  {"description":"Create a key that opens chosen servers and tools on this computer.","keywords":["mcp","token","connect","http"],"name":"assistant.add_key","role":"admin","tier":"t0","title":"Create a key for an assistant"},
+  {"description":"Replace a key by a new one for the same tools.","keywords":["mcp","token","rotate","leaked"],"name":"assistant.replace_key","role":"admin","tier":"t1","title":"Replace the key of an assistant"},
   {"description":"Revoke a key, and end its open calls.","keywords":["mcp","token","delete","disconnect"],"name":"assistant.revoke_key","role":"observer","tier":"t1","title":"Revoke the key of an assistant"},
   {"description":"List the people and programs that have a key for the models, with their usage.","keywords":["api key","budget","tokens","llm"],"name":"model.keys","role":"observer","tier":"read","title":"List the keys for models"},
-  {"description":"Create a key with which a phone or a program without Covey uses the models.","keywords":["api key","phone","lan","openai","llm"],"name":"model.add_key","role":"operator","tier":"t0","title":"Create a key for models"},
-  {"description":"Limit the tokens that a key uses in a day or a month.","keywords":["api key","quota","limit","llm"],"name":"model.set_budget","role":"operator","tier":"t0","title":"Change the budget of a key"},
-  {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
+  {"description":"Create a key with which a phone or a program without Covey uses the models.","keywords":["api key","phone","lan","openai","llm"],"name":"model.add_key","role":"admin","tier":"t0","title":"Create a key for models"},
+  {"description":"Limit the tokens that a key uses in a day or a month.","keywords":["api key","quota","limit","llm"],"name":"model.set_budget","role":"admin","tier":"t0","title":"Change the budget of a key"},
+  {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"admin","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
 // Checksum of this file and its sources: a621abfdcc29b732

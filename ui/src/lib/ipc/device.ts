@@ -44,7 +44,7 @@ export async function readDevice(): Promise<{ name: string; role: DeviceRole } |
   if (!isRecord(body)) return null;
 
   const { name, role } = body;
-  const isRole = role === "observer" || role === "responder" || role === "operator";
+  const isRole = role === "observer" || role === "responder" || role === "admin";
   return isRole && typeof name === "string" ? { name, role } : null;
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { COMMANDS } from "$lib/ipc/bindings";
 
-import { ACTIONS, keyedActions, operatorReason } from "./actions";
+import { ACTIONS, adminReason, keyedActions } from "./actions";
 import { OFFERS, STEPS, WITHOUT_SCREEN } from "./offers";
 import { paletteEntries } from "./palette";
 
@@ -21,7 +21,7 @@ test("every action has a unique id and a unique title", () => {
 });
 
 test("before the node has answered, a disabled action does not blame the role", () => {
-  expect(operatorReason()).toBe("Still connecting to Covey.");
+  expect(adminReason()).toBe("Still connecting to Covey.");
 });
 
 /** Modules that send commands. */

@@ -48,15 +48,12 @@ function roleReason(requiredRole: Role): string | null {
 /** Returns the reason why this node may not act as a worker, or null. */
 export const workerReason = (): string | null => roleReason("worker");
 
-/** Returns the reason why this node may not start and stop agents, or null. */
-export const operatorReason = (): string | null => roleReason("operator");
+/** Returns the reason why this node may not change the cluster and its agents, or null. */
+export const adminReason = (): string | null => roleReason("admin");
 
 /** Returns the reason why this computer cannot join a cluster, or null. */
 const joinReason = (): string | null =>
   cluster.alone ? null : "This computer is in a cluster. Leave it first.";
-
-/** Returns the reason why this node may not admit and revoke members, or null. */
-export const adminReason = (): string | null => roleReason("admin");
 
 /** Builds the action of one command. Title, keywords and role come from the table of commands. */
 function commandAction(
@@ -84,7 +81,7 @@ const openForm = (
   title,
   group: page === "jobs" ? "Jobs" : "Models",
   keywords,
-  reason: operatorReason,
+  reason: adminReason,
   run: () => go({ page, query: { do: intent } }),
 });
 
@@ -104,7 +101,7 @@ const steerAction = (step: RebalanceStep, title: string, keywords: string): Acti
   title,
   group: "Cluster",
   keywords: `rebalance ${keywords}`,
-  reason: () => operatorReason() ?? steerReason(step),
+  reason: () => adminReason() ?? steerReason(step),
   run: () => void steerRebalance(step),
 });
 
@@ -174,7 +171,7 @@ const OWN_ACTIONS: readonly Action[] = [
     title: "Import a compose, Procfile or MCP file",
     group: "Agents",
     keywords: "add docker yaml containers",
-    reason: operatorReason,
+    reason: adminReason,
     run: () => openAdd({ kind: "import" }),
   },
   openForm("jobs", "map", "Process many files", "map batch convert parallel jobs"),
@@ -200,7 +197,7 @@ const OWN_ACTIONS: readonly Action[] = [
   steerAction("abort", "End rebalance", "abort stop cancel"),
   commandAction("placement.freeze", {
     group: "Cluster",
-    reason: () => operatorReason() ?? (isFrozen() ? "Already frozen." : null),
+    reason: () => adminReason() ?? (isFrozen() ? "Already frozen." : null),
     run: () => void freezePlacement(true),
   }),
   {
@@ -208,7 +205,7 @@ const OWN_ACTIONS: readonly Action[] = [
     title: "Resume placement",
     group: "Cluster",
     keywords: "unfreeze continue thaw moves",
-    reason: () => operatorReason() ?? (isFrozen() ? null : "Not frozen."),
+    reason: () => adminReason() ?? (isFrozen() ? null : "Not frozen."),
     run: () => void freezePlacement(false),
   },
   commandAction("doctor.run", {

@@ -4,7 +4,6 @@
 import { untrack } from "svelte";
 
 import type { BackupView, RestoreOutcome, RestoreStatus } from "$lib/ipc/bindings";
-import { isOnOtherDevice } from "$lib/ipc/device";
 
 import { adminReason } from "./actions";
 import {
@@ -16,6 +15,7 @@ import {
   tryCommand,
   tryCommandOn,
 } from "./commands";
+import { deviceReason } from "./deviceRole.svelte";
 import { expiring } from "./expiry";
 import { manageable, mayManage } from "./management";
 import { notify } from "./notices.svelte";
@@ -46,7 +46,7 @@ class Backup {
   hasMoved = false;
 
   readonly view = $derived(this.status?.ok ? this.status.value : undefined);
-  /** True in the own window of an admin. A paired device never has the rights of an admin. */
+  /** True if this window has the rights of an admin. */
   readonly isAdmin = $derived(mayManage());
 
   /** Polls the state of the backup. Returns a function that stops polling. */
@@ -81,7 +81,7 @@ class Backup {
    * has started, until its report is closed, or else a restore that runs or waits.
    */
   async #readRestore() {
-    const others = manageable("admin")
+    const others = manageable()
       .map(({ id }) => id)
       .filter(isOtherComputer);
     const restores = await Promise.all(
@@ -154,8 +154,7 @@ class Backup {
 export const backup = expiring(new Backup(), ["status", "restore"]);
 
 /** Returns the reason why this window may not change or read the backup, or null. */
-export const backupReason = (): string | null =>
-  isOnOtherDevice() ? "Not available on a paired device." : adminReason();
+export const backupReason = (): string | null => deviceReason() ?? adminReason();
 
 export const startBackup = () => runCommand("Backup started", "backup.now", {});
 export const cancelBackup = () => runCommand("Cancelling…", "backup.cancel", {});

@@ -7,7 +7,7 @@ import { repeat } from "./repeat";
 /** Polling interval; the role of a device changes only when it is paired again. */
 const POLL_MS = 60_000;
 
-let isRestricted = $state(false);
+let isAdmin = $state(false);
 let name = $state<string | null>(null);
 
 /** Returns the name of this device; null on the computer itself. */
@@ -20,10 +20,10 @@ export function followDeviceRole(): (() => void) | undefined {
   return repeat(POLL_MS, readDevice, (device) => {
     if (device === null) return;
     name = device.name;
-    isRestricted = device.role !== "operator";
+    isAdmin = device.role === "admin";
   });
 }
 
 /** Returns the reason why this device may not do more than a responder, or null. */
 export const deviceReason = (): string | null =>
-  isRestricted ? "Requires a device that is paired as Operator." : null;
+  isOnOtherDevice() && !isAdmin ? "Requires a device that is paired as Admin." : null;

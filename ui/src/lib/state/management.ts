@@ -2,24 +2,24 @@
 
 import { hasRole, isReachable, ROLES } from "$lib/format/node";
 import type { NodeView, Role } from "$lib/ipc/bindings";
-import { isOnOtherDevice } from "$lib/ipc/device";
 
 import { cluster } from "./cluster.svelte";
 import { isOtherComputer } from "./commands";
+import { deviceReason } from "./deviceRole.svelte";
 
-/** Returns `true` in the own window of an admin. A paired device never has an admin's rights. */
-export const mayManage = (): boolean => cluster.status?.role === "admin" && !isOnOtherDevice();
+/** Returns `true` on an admin, unless this is a paired device with a lower role. */
+export const mayManage = (): boolean => cluster.status?.role === "admin" && deviceReason() === null;
 
 /**
  * Returns the reason why this window can't run a command on the computer `id`, or null. The command
  * needs `role` on that computer. Without an id, it runs on this computer.
  */
-export function manageFault(id: string | undefined, role: Role = "operator"): string | null {
+export function manageFault(id: string | undefined, role: Role = "admin"): string | null {
   if (!isOtherComputer(id)) return null;
 
   const node = cluster.nodeById.get(id);
   if (node === undefined) return "That computer is no longer in the cluster.";
-  if (isOnOtherDevice()) return "Not available on a paired device.";
+  if (deviceReason() !== null) return deviceReason();
 
   const { name } = node;
   if (!mayManage()) return `To manage ${name} from here, this computer needs the role Admin.`;
@@ -37,20 +37,19 @@ export function lacksConsent(id: string | undefined): boolean {
   return mayManage() && node !== undefined && isReachable(node.state) && node.managed !== true;
 }
 
-/** Returns the computers on which this window can run a command that needs `role`. */
-export const manageable = (role: Role): NodeView[] =>
-  cluster.nodes.filter(({ id }) => manageFault(id, role) === null);
+/** Returns the computers on which this window can run an admin's commands. */
+export const manageable = (): NodeView[] =>
+  cluster.nodes.filter(({ id }) => manageFault(id) === null);
 
 /**
  * Returns the computer that a form suggests: of the manageable ones that pass `isSuitable`, the one
  * with the most agents, which is usually the server. In a tie, this computer comes first.
  */
 export function suggestedComputer(
-  role: Role,
   isSuitable: (id: string) => boolean = () => true,
 ): string | undefined {
   const agentCount = ({ id }: NodeView) => cluster.agents.filter(({ node }) => node === id).length;
-  return manageable(role)
+  return manageable()
     .filter(({ id }) => isSuitable(id))
     .toSorted((a, b) => agentCount(b) - agentCount(a) || Number(b.this) - Number(a.this))[0]?.id;
 }

@@ -8,6 +8,7 @@ import type { Frame, TopicName, Topics } from "$lib/ipc/protocol";
 import { refreshClock } from "./clock.svelte";
 import { Expiry } from "./expiry";
 import { emptyTable, applyFrame, changesOnlyNumbers, type Table } from "./frames";
+import { isRefusal } from "./privacy";
 
 type Row<Name extends TopicName> = Topics[Name]["row"];
 type Order<Row> = (a: Row, b: Row) => number;
@@ -30,6 +31,8 @@ export class Topic<Name extends TopicName> {
   at = $state(0);
   /** Error of the subscription. */
   fault = $state<string>();
+  /** True if the reader lacks the right to read the topic. */
+  isRefused = $state(false);
 
   readonly #name: Name;
   readonly #params: Topics[Name]["params"];
@@ -93,6 +96,7 @@ export class Topic<Name extends TopicName> {
       // The usual timeout message warns of an unknown outcome. That does not apply to a
       // subscription, which changes nothing and which the node retries.
       this.fault = fault.code === "no_answer" ? "No answer yet. Retrying…" : faultSentence(fault);
+      this.isRefused = isRefusal(fault);
     };
     const onFrame = (frame: Frame<Row<Name>>): void => {
       if (frame.kind === "snapshot" && this.#order) frame.rows.sort(this.#order);
@@ -108,6 +112,7 @@ export class Topic<Name extends TopicName> {
       this.at = frame.at;
       this.loaded = true;
       this.fault = undefined;
+      this.isRefused = false;
       if (canWait) {
         // The patch is in the rows. Svelte redraws nothing as long as the table is the same object.
         this.#table.seq = outcome.table.seq;

@@ -5,7 +5,7 @@ import { canWake, cordonEffect } from "$lib/format/node";
 import { pluralize } from "$lib/format/number";
 import type { CommandLineId } from "$lib/format/shell";
 
-import { operatorReason } from "./actions";
+import { adminReason } from "./actions";
 import { cluster } from "./cluster.svelte";
 import {
   cordonNode,
@@ -64,7 +64,7 @@ function cordonAction(id: string, on: boolean): VerbAction {
     cordoned === on ? `${name} already takes ${on ? "no " : ""}new agents.` : null;
   return {
     effect: cordonEffect(name, on),
-    reason: operatorReason() ?? noChangeReason,
+    reason: adminReason() ?? noChangeReason,
     run: () => void cordonNode(id, on, name),
   };
 }
@@ -77,7 +77,7 @@ export const VERBS: readonly Verb[] = [
     on: "agent",
     act: (name) => ({
       effect: stopEffect(name),
-      reason: operatorReason() ?? stopReason(name),
+      reason: adminReason() ?? stopReason(name),
       run: () => void stopAgent(name),
     }),
   },
@@ -88,7 +88,7 @@ export const VERBS: readonly Verb[] = [
     on: "agent",
     act: (name) => ({
       effect: `Starts ${name} again, with its state.`,
-      reason: operatorReason() ?? (idleReason(name) === null ? `${name} is running.` : null),
+      reason: adminReason() ?? (idleReason(name) === null ? `${name} is running.` : null),
       run: () => void resumeAgent(name),
     }),
   },
@@ -99,7 +99,7 @@ export const VERBS: readonly Verb[] = [
     on: "agent",
     act: (name) => ({
       effect: restartEffect(name),
-      reason: operatorReason(),
+      reason: adminReason(),
       run: () => void restartAgent(name),
     }),
   },
@@ -111,7 +111,7 @@ export const VERBS: readonly Verb[] = [
     act: openAgentTab("overview"),
     actTo: (name, node) => ({
       effect: `${name}: ${pinSentence(cluster.nodeName(node))} ${moveWarningOf(name)}`.trim(),
-      reason: operatorReason(),
+      reason: adminReason(),
       run: () => void moveAgent(name, node),
     }),
   },
@@ -167,7 +167,7 @@ export const VERBS: readonly Verb[] = [
       const agents = pluralize(cluster.nodeById.get(id)?.agents ?? 0, "agent");
       return {
         effect: `Moves ${agents} off ${name} within ${DRAIN_MINUTES} minutes. It takes no new ones until you allow them again.`,
-        reason: operatorReason(),
+        reason: adminReason(),
         run: () => void drainNode(id, DRAIN_MINUTES * 60_000, name),
       };
     },
@@ -183,7 +183,7 @@ export const VERBS: readonly Verb[] = [
       const isDown = node !== undefined && canWake(node.state);
       return {
         effect: `Sends ${name} a wake-up signal.`,
-        reason: operatorReason() ?? (isDown ? null : `${name} is up, or was shut down.`),
+        reason: adminReason() ?? (isDown ? null : `${name} is up, or was shut down.`),
         run: () => void wakeNode(id, name),
       };
     },
