@@ -148,7 +148,7 @@ test("edit sends only options, and a member without rights sees the state", asyn
       .poll(() => node.requestsOf("backup.edit"))
       .toEqual([{ options: { zone, retention, time: "04:30" } }]);
 
-    node.patch("status", "status", { role: "operator" });
+    node.patch("status", "status", { role: "worker" });
     await page.getByText("open Covey on amber-otter").waitFor();
     await expect(
       page.getByRole("button", { name: "Recovery sheet" }),

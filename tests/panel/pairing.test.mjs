@@ -29,7 +29,7 @@ function makeNearbyNodes() {
   ];
 }
 
-test("join request shows its code, and the second computer becomes an admin by default", async () => {
+test("join request shows its code, and says what the default role admin may do", async () => {
   await replay("request", {}, async ({ page, node }) => {
     const [request] = node.row("pairing").requests;
     node.stub("pairing.accept", () =>
@@ -37,6 +37,11 @@ test("join request shows its code, and the second computer becomes an admin by d
     );
     await page.getByText(codeOf(request)).waitFor();
     await page.getByText(request.words.join(" · ")).waitFor();
+    await page.getByText("An admin can do everything").waitFor();
+    assert.deepEqual(
+      await page.getByLabel("Role").getByRole("option").allTextContents(),
+      ["Admin", "Worker", "Observer"],
+    );
 
     await page.getByRole("button", { name: "Accept calm-lynx" }).click();
 

@@ -45,14 +45,14 @@ test("admin changes the role of a member and undoes it, but not while observing"
   await real({ nodes: 2 }, async ({ page, node, other, go }) => {
     await go("#/computers?view=membership");
     const { name, id } = other;
-    await page.getByLabel(`Role of ${name}`).selectOption("admin");
-    await page.getByText(`${name} has the role Admin`).waitFor();
+    await page.getByLabel(`Role of ${name}`).selectOption("worker");
+    await page.getByText(`${name} has the role Worker`).waitFor();
     const readRole = async () =>
       (await node.call("node.list", {})).find((row) => row.id === id).role;
-    await expect.poll(readRole).toEqual("admin");
+    await expect.poll(readRole).toEqual("worker");
     await page.getByRole("button", { name: "Undo" }).click();
-    await page.getByText(`${name} has the role Operator`).waitFor();
-    await expect.poll(readRole).toEqual("operator");
+    await page.getByText(`${name} has the role Admin`).waitFor();
+    await expect.poll(readRole).toEqual("admin");
 
     await page.keyboard.press("Control+k");
     await page.keyboard.type("observe only");
@@ -564,9 +564,7 @@ test("owner narrows the readers of a secret, and is told to change it", async ()
     });
     await go("#/settings?tab=secrets");
     const row = page.getByRole("listitem", { name });
-    await row
-      .getByText("available to all operator and admin computers")
-      .waitFor();
+    await row.getByText("available to all admin computers").waitFor();
 
     await row.getByRole("button", { name: "Readers" }).click();
     const dialog = page.getByRole("dialog", { name: `Readers of ${name}` });

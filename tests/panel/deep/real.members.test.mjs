@@ -1,5 +1,5 @@
-// Tests membership on real nodes: a join from the command line, a replaced token, and the theft of
-// the last admin.
+// Tests membership on real nodes: a join from the command line, a replaced token, an observer, and
+// the theft of the last admin.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { expect } from "../support/expect.mjs";
 import { go, setUpPanel, THREE_ADMINS } from "../support/harness.mjs";
 import { findCard } from "../support/home.mjs";
 import { review } from "../support/review.mjs";
-import { waitUntil } from "../support/seed.mjs";
+import { findAgent, waitUntil } from "../support/seed.mjs";
 
 const { real } = setUpPanel();
 
@@ -75,23 +75,80 @@ test("replaced token opens nothing, and its panel stays connected", async () => 
   );
 });
 
+test("observer gets a sentence in place of commands, variables and logs", async () => {
+  await real(
+    { names: ["studio", "hall"], role: "observer", expected: /status of 403/ },
+    async ({ node: studio, other: hall, openWindow }) => {
+      const password = "hunter2-marked";
+      const run = (...words) => {
+        const program = ["sh", "-c", `echo ${password}; ${words.pop()}`];
+        return studio.covey(
+          ...words,
+          "--env",
+          `KEY=${password}`,
+          "--",
+          ...program,
+        );
+      };
+      await run("start", "wiki", "exec sleep 900");
+      await run("run", "true");
+      await run("schedule", "add", "nightly", "0 2 * * *", "true");
+      await waitUntil(
+        "hall sees wiki run",
+        async () => (await findAgent(hall, "wiki"))?.phase === "running",
+      );
+      const { page } = await openWindow(hall);
+      const main = page.getByRole("main");
+      async function expectSentence(part, place = main) {
+        await expect(place).toContainText(
+          `Only computers that may run it can see ${part}`,
+        );
+        await expect(main).not.toContainText(password);
+        await expect(
+          place.getByRole("button", { name: /^(Edit|Run again)/u }),
+        ).toHaveCount(0);
+      }
+
+      await go(page, "#/agents/wiki?tab=settings");
+      await expectSentence("its command, variables");
+      await review(page, "observer-settings");
+      await go(page, "#/agents/wiki?tab=logs");
+      await expectSentence("its log");
+      await go(page, "#/agents/wiki?tab=versions");
+      await main.getByText("Version 1").waitFor();
+      await expectSentence("changes of its command");
+
+      await go(page, "#/jobs");
+      const schedule = main.getByRole("listitem", { name: "nightly" });
+      const job = main
+        .getByRole("region", { name: "Recent jobs" })
+        .getByRole("listitem");
+      await expectSentence("its command", schedule);
+      await expectSentence("its command", job);
+      await job.getByRole("button", { expanded: false }).click();
+      await expectSentence("its output", job);
+      await review(page, "observer-jobs");
+    },
+  );
+});
+
 test("member succeeds a stolen admin, removes it, and sees its secret listed", async () => {
   await real(THREE_ADMINS, async ({ cluster, openWindow, close }) => {
     const [studio, kitchen, attic] = cluster.nodes;
     await studio.call("secret.set", { name: "API_TOKEN", value: "first" });
     const heirs = [kitchen, attic];
     for (const { id } of heirs)
-      await studio.call("member.role", { node: id, role: "operator" });
+      await studio.call("member.role", { node: id, role: "worker" });
     for (const node of heirs)
       await waitUntil(
         `${node.name} knows the roles and the secret`,
         async () => {
           const nodes = await node.call("node.list");
           const secrets = await node.call("secret.list");
-          const isOperator = ({ role, state }) =>
-            role === "operator" && state === "alive";
+          const isWorker = ({ role, state }) =>
+            role === "worker" && state === "alive";
           return (
-            nodes.filter(isOperator).length === heirs.length &&
+            nodes.filter(isWorker).length === heirs.length &&
             secrets.some(({ readers }) => readers.includes(studio.id))
           );
         },

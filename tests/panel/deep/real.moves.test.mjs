@@ -127,7 +127,7 @@ test("another computer and then this one are retired without a loss", async () =
       }
       await garage.call("agent.remove", { name: "old-notes" });
       for (const node of [attic, cellar]) {
-        await join(garage, node);
+        await join(garage, node, node === attic ? "worker" : "admin");
         await node.call("node.programs", { programs: "cluster" });
       }
       const [firstSnapshot] = await readSnapshots(garage, "diary");

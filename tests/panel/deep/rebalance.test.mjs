@@ -229,7 +229,7 @@ test("observer sees preview and progress, and why it cannot change them", async 
     node.patch("status", "status", { role: "observer" });
     await go(PANE);
     const pane = paneOf(page);
-    const reason = /Requires the role Operator/;
+    const reason = /Requires the role Admin/;
     const startButton = pane.getByRole("button", { name: "Start…" });
     await startButton.waitFor();
     await expect(startButton).toHaveAttribute("aria-disabled", "true");

@@ -15,10 +15,7 @@ import { join, NAMES, waitForLeader, waitUntil } from "./seed.mjs";
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
 /** Options of `real` for three computers with equal rights. */
-export const THREE_ADMINS = {
-  names: ["studio", "kitchen", "attic"],
-  role: "admin",
-};
+export const THREE_ADMINS = { names: ["studio", "kitchen", "attic"] };
 
 /**
  * Returns the functions that run a test: `replay`, `real` and `withCluster`.
@@ -104,7 +101,7 @@ export function setUpPanel() {
 
   /**
    * Runs `act` on the panel of the first node of a new cluster. The cluster has a number of `nodes`,
-   * or nodes with `names`. The others join with `role`, and `seed` then prepares them all.
+   * or nodes with `names`. The others join with `role`, by default as admins, and `seed` then prepares them all.
    */
   function real(
     { nodes: count = 1, names = NAMES.slice(0, count), role, seed, ...options },

@@ -73,7 +73,7 @@ export function waitForLeader(node) {
 }
 
 /** Lets `other` join the cluster of `node` with a role. */
-export async function join(node, other, role = "operator") {
+export async function join(node, other, role = "admin") {
   const { link } = await node.call("invite.create", { role });
   await other.call("cluster.join", { link });
   await waitUntil(`${other.name} is a member`, async () => {
