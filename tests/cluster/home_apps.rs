@@ -3,6 +3,8 @@
 //! Real apps care about what a test server ignores: the host name, the origin, forwarding headers,
 //! cookies and redirects. The folder `home_apps` has their image, their stacks and their clients.
 
+mod ten_stacks;
+
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -40,6 +42,9 @@ fn apps_are_used_at_each_address_before_and_after_a_failover() {
     for app in APPS {
         desk.node.cli_ok(&["adopt", app, "--yes"]);
     }
+    // Docker ignores `ports` in the computer's network, so the name needs a choice.
+    desk.node
+        .cli_ok(&["address", "service", "homeassistant", "--port", "8123"]);
 
     let mut attic = home.pair_second(&desk);
     attic.node.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
@@ -104,7 +109,7 @@ fn copy_stack(home: &Household, app: &str) -> String {
     home.write(&format!("{app}/compose.yaml"), &text)
 }
 
-/// Runs a command of `clients.py` for the computers that are on.
+/// Runs a command of `clients.py` for the computers that are on. The first one runs the apps.
 fn run_clients(device: &DomainServers, command: &str, computers: &[&Computer]) {
     let names: Vec<_> = computers.iter().map(|computer| computer.node.name()).collect();
     let script = format!("/usr/bin/python3 '{FOLDER}/clients.py' {command} {}", names.join(" "));

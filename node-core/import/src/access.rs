@@ -1,136 +1,74 @@
-//! Access that an imported agent gets, and the variables that become secrets.
+//! Access that an imported agent gets.
 //!
 //! Before a person confirms an import, its plan lists what each agent could reach: files,
-//! privileges, ports and secrets. This module derives that list from the specification. It also
-//! moves credentials out of the specification, which every member can read, and into secrets.
+//! privileges, ports, secrets, and the variables of the person's shell. This module derives that
+//! list from the specification.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    iter,
-};
+use std::{collections::BTreeMap, iter};
 
 use covey_types::{
     agent::{
-        AgentSpec, Port, PortReach, Project, ProjectService, Runtime, ServiceNetwork, SystemPath,
+        AgentSpec, Port, PortReach, PortScope, Project, ProjectService, Runtime, ServiceNetwork,
+        SystemPath,
     },
-    secret::{SecretName, SecretValue},
+    secret::SecretName,
 };
 
 use crate::{
-    credential::{is_credential, occurs},
-    plain_text::PlainField,
-    plan::{
-        ImportAccess, ImportNoteKind, ImportNotes, ImportedAgent, ImportedSecret, http_address,
-    },
+    plan::{ImportAccess, ImportNoteKind, ImportNotes, ImportedAgent, http_address},
     schedule::ImportedSchedule,
+    source::ImportSource,
     variables::Variables,
 };
 
-/// Well-known variables that never hold a credential. They are not made secrets, because secrets
-/// are masked in the logs, and everyday values such as `production` would vanish there.
-const PUBLIC_VARIABLES: [&str; 14] = [
-    "GID",
-    "HOME",
-    "LANG",
-    "LC_ALL",
-    "LOG_LEVEL",
-    "NODE_ENV",
-    "PATH",
-    "PGID",
-    "PORT",
-    "PUID",
-    "PWD",
-    "TZ",
-    "UID",
-    "UMASK",
-];
-/// Variables that stand for folders in the MCP configurations of AI assistants.
-const FOLDER_VARIABLES: [&str; 2] = ["userHome", "workspaceFolder"];
+/// Variables that only name a folder, and that many files use.
+const FOLDER_VARIABLES: [&str; 2] = ["HOME", "PWD"];
+/// Maximum number of variables of a program or service, which bounds the work of a plan.
+const MAX_VARIABLES: usize = 4_096;
 
-/// Where the values of an agent's environment variables come from. A value from outside the
-/// imported file is treated as sensitive.
-#[derive(Debug)]
-pub(crate) struct VariableOrigins<'a> {
-    /// Values from outside the file that were substituted for references such as `${TOKEN}`.
-    pub(crate) references: &'a Variables,
-    /// Variables that count as credentials only because of where they are defined, such as in an
-    /// `env_file`. Maps each name to a description of that source.
-    pub(crate) sources: BTreeMap<String, String>,
-    /// Names of the variables that the user does not want to become secrets.
-    pub(crate) plain: &'a [String],
+/// Returns the access to those variables of the importing shell that a file has read.
+pub(crate) fn to_shell(source: &ImportSource<'_>, variables: &Variables) -> Vec<ImportAccess> {
+    source
+        .options
+        .environment
+        .keys()
+        .filter(|name| variables.was_read(name) && !FOLDER_VARIABLES.contains(&name.as_str()))
+        .map(|name| ImportAccess::Variable { name: name.clone() })
+        .collect()
 }
 
-impl VariableOrigins<'_> {
-    /// Returns the variables from outside the file whose values occur in `text`.
-    fn references_in(&self, text: &str) -> Vec<&str> {
-        let mut names = Vec::new();
-        for (name, value) in self.references.used() {
-            let is_public = PUBLIC_VARIABLES.contains(&name) || FOLDER_VARIABLES.contains(&name);
-            if !is_public && !value.is_empty() && occurs(value, text) {
-                names.push(name);
-            }
-        }
-        names
-    }
-
-    /// Describes where a variable's value comes from; `None` if it is written in the file itself.
-    pub(crate) fn source(&self, name: &str, value: &str) -> Option<String> {
-        if let Some(source) = self.sources.get(name) {
-            return Some(source.clone());
-        }
-
-        let names = self.references_in(value);
-        if names.is_empty() {
-            return None;
-        }
-        Some(format!("${}", names.join(", $")))
-    }
-}
-
-/// Maximum number of variables of a program or service, and of secrets of a stack: as many secrets
-/// as a specification may have. It is checked early, because later steps compare them pairwise.
-pub(crate) const MAX_VARIABLES: usize = 4_096;
-
-/// Turns the credentials of `agent` into secrets, and lists its access.
+/// Lists the access of `agent`, whose file has the access `to_shell`.
 ///
 /// # Errors
 ///
-/// The agent would have more secrets than a specification permits.
-pub(crate) fn derive(
-    agent: &mut ImportedAgent,
-    origins: &VariableOrigins<'_>,
-    notes: &mut ImportNotes,
-) -> Result<(), String> {
-    let mut access = access_without_variables(&agent.spec, |name| agent.supplies(name));
-
-    let ImportedAgent { spec, secrets, .. } = &mut *agent;
-    if let Some(env) = variables_mut(&mut spec.runtime) {
-        let (variable_access, new_secrets) = conceal(spec.name.as_str(), env, origins)?;
-        access.extend(variable_access);
-        for secret in &new_secrets {
-            spec.add_secret(&secret.name);
-        }
-        secrets.extend(new_secrets);
-    }
-
-    for entry in access {
+/// The specification is invalid.
+pub(crate) fn derive(agent: &mut ImportedAgent, to_shell: &[ImportAccess]) -> Result<(), String> {
+    let access = access_without_variables(&agent.spec, |name| agent.supplies(name));
+    for entry in access.into_iter().chain(to_shell.iter().cloned()) {
         if !agent.access.contains(&entry) {
             agent.access.push(entry);
         }
     }
 
-    // Warn about sensitive values that remain readable, such as a token on a command line.
-    // Environment variables need no warning, because the access list already shows them.
-    let mut fields = PlainField::of_agent(&agent.spec);
-    fields.retain(|field| !field.is_variable());
-    for text in describe_plain_values(&fields, &agent.secrets, origins) {
-        notes.add(ImportNoteKind::Changed, Some(&agent.service), text);
+    if let Runtime::Program(program) = &agent.spec.runtime {
+        check_count(&agent.service, &program.env)?;
     }
-
     agent
         .spec
         .check()
         .map_err(|error| format!("{}: {error}", agent.service))
+}
+
+/// Checks that `owner` has at most [`MAX_VARIABLES`] variables.
+pub(crate) fn check_count(owner: &str, env: &BTreeMap<String, String>) -> Result<(), String> {
+    let count = env.len();
+    if count > MAX_VARIABLES {
+        return Err(format!(
+            "{owner} has {count} environment variables, and the limit is {MAX_VARIABLES}"
+        ));
+    }
+
+    Ok(())
 }
 
 /// Lists the access of an agent that comes from a backup, including all of its secrets.
@@ -155,7 +93,11 @@ fn access_without_variables(
         access.push(ImportAccess::Command { line });
     }
 
-    for port in &spec.ports {
+    for port in spec
+        .ports
+        .iter()
+        .filter(|port| spec.port_scope(port) == PortScope::Members)
+    {
         let is_on_lan = port.reach == PortReach::Lan;
         for address in port_addresses(spec, port) {
             access.push(ImportAccess::Port { address, is_on_lan });
@@ -191,128 +133,14 @@ fn port_addresses(spec: &AgentSpec, port: &Port) -> Vec<String> {
     addresses
 }
 
-/// Adds notes about a schedule to the plan: which secrets its job gets, and which values from
-/// outside the file it contains in plain text.
-pub(crate) fn note_schedule(
-    schedule: &ImportedSchedule,
-    origins: &VariableOrigins<'_>,
-    notes: &mut ImportNotes,
-) {
-    let secrets = schedule
-        .job
-        .iter()
-        .flat_map(|job| &job.secrets)
-        .map(|name| format!("it gets the secret {name}"));
-    let imported_secrets: &[ImportedSecret] = &[];
-    let values =
-        describe_plain_values(&PlainField::of_schedule(schedule), imported_secrets, origins);
-
+/// Adds a note to the plan for each secret that the job of a schedule gets.
+pub(crate) fn note_schedule(schedule: &ImportedSchedule, notes: &mut ImportNotes) {
     // These notes are not about any service.
     let service = None;
-    for text in secrets.chain(values) {
-        notes.add(ImportNoteKind::Changed, service, format!("schedule {}: {text}", schedule.name));
+    for name in schedule.job.iter().flat_map(|job| &job.secrets) {
+        let text = format!("schedule {}: it gets the secret {name}", schedule.name);
+        notes.add(ImportNoteKind::Changed, service, text);
     }
-}
-
-/// Returns a warning for each sensitive value that is readable in `fields`: a value from outside
-/// the file, or the value of one of `secrets`.
-fn describe_plain_values(
-    fields: &[PlainField],
-    secrets: &[ImportedSecret],
-    origins: &VariableOrigins<'_>,
-) -> BTreeSet<String> {
-    let mut sentences = BTreeSet::new();
-    for field in fields {
-        let mut names = origins.references_in(&field.text);
-        for ImportedSecret { name, value } in secrets {
-            // Warn only about real credentials. A harmless value in an `env_file`, such as a
-            // database name, becomes a secret too, and may well occur elsewhere by chance.
-            if is_credential(name.variable(), value.reveal()) && occurs(value.reveal(), &field.text)
-            {
-                names.push(name.variable());
-            }
-        }
-
-        for name in names {
-            let place = field.name();
-            sentences.insert(format!(
-                "{place} has the value of {name}, which every computer in the cluster can read"
-            ));
-        }
-    }
-
-    sentences
-}
-
-/// Returns the variables of a program or a single container.
-pub(crate) fn variables_mut(runtime: &mut Runtime) -> Option<&mut BTreeMap<String, String>> {
-    if let Runtime::Program(program) = runtime {
-        return Some(&mut program.env);
-    }
-    runtime.standalone_service_mut().map(|service| &mut service.env)
-}
-
-/// Moves the sensitive variables out of `env` and into secrets. Returns an access entry for each
-/// sensitive variable, including those that stay in `env`, and the new secrets.
-///
-/// Each secret is named `scope/VARIABLE`. The scope begins with the agent's name, so that an
-/// imported file cannot overwrite another agent's secret.
-///
-/// # Errors
-///
-/// `env` has more than [`MAX_VARIABLES`] variables.
-pub(crate) fn conceal(
-    scope: &str,
-    env: &mut BTreeMap<String, String>,
-    origins: &VariableOrigins<'_>,
-) -> Result<(Vec<ImportAccess>, Vec<ImportedSecret>), String> {
-    if env.len() > MAX_VARIABLES {
-        let count = env.len();
-        return Err(format!(
-            "{scope} has {count} environment variables, and the limit is {MAX_VARIABLES}"
-        ));
-    }
-
-    let mut access = Vec::new();
-    let mut secrets = Vec::new();
-
-    for (name, value) in env.clone() {
-        let source = origins.source(&name, &value);
-        let is_sensitive = source.is_some() || is_credential(&name, &value);
-        if value.is_empty() || !is_sensitive {
-            continue;
-        }
-
-        // `${PORT}` is filled in when the agent starts, but not inside secrets.
-        let stays_plain = PUBLIC_VARIABLES.contains(&name.as_str())
-            || origins.plain.contains(&name)
-            || value.contains("${PORT");
-        let secret = if stays_plain {
-            None
-        } else {
-            to_secret(scope, &name, value)
-        };
-
-        let is_secret = secret.is_some();
-        if let Some(secret) = secret {
-            env.remove(&name);
-            secrets.push(secret);
-        }
-        access.push(ImportAccess::Variable { name, source, is_secret });
-    }
-
-    Ok((access, secrets))
-}
-
-/// Makes a secret of a variable. Returns `None` if a secret cannot have this name or value, or
-/// would reach the program under a different name.
-fn to_secret(scope: &str, variable: &str, value: String) -> Option<ImportedSecret> {
-    let name = SecretName::new(&format!("{scope}/{variable}")).ok()?;
-    if name.variable() != variable {
-        return None;
-    }
-
-    Some(ImportedSecret { name, value: SecretValue::new(value).ok()? })
 }
 
 /// Returns the files and the privileges of the computer that a runtime can use.

@@ -10,6 +10,7 @@
 
 mod batch;
 mod differences;
+mod new_ports;
 mod order;
 mod origin;
 #[cfg(test)]
@@ -34,6 +35,7 @@ impl ImportedAgent {
         let mut adoption = Adoption {
             containers: containers.iter().map(|container| container.id.clone()).collect(),
             is_running: containers.iter().any(ComposeContainer::is_active),
+            new_ports: new_ports::describe(&self.spec),
             ..Adoption::default()
         };
         let Runtime::Project(project) = &mut self.spec.runtime else {

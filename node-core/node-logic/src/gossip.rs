@@ -28,11 +28,12 @@
 //! # Not here
 //!
 //! The values are interpreted by `membership`, `name_registry` and `supervision`. The `node` module
-//! checks the signer and its role before a merge.
+//! checks the signer and its role before a merge, and withholds the private parts of specifications.
 
 mod anti_entropy;
 mod apply;
 mod domain;
+mod fallbacks;
 mod hash;
 mod machine;
 mod node_copy;

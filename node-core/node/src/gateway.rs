@@ -9,6 +9,7 @@
 //! - `exchange` retries requests, and `keep_alive` lets a `POST` reuse a connection.
 //! - `connect` opens a connection to the agent's port, through a tunnel of the
 //!   fabric (the network of the members) if the agent runs on another node.
+//! - `caller` decides from which address a stack gets that connection.
 //! - `spare_routing` leads requests around members that have fallen silent.
 //! - `lan` serves agents to devices without Covey, and `entrance` decides who gets in.
 //! - `tls` does the same with HTTPS.
@@ -41,9 +42,13 @@
 //!   sites that an admin opened to the internet, and never under a private address of a relay.
 //! - **G7 Committed first.** With synchronous replication, no part of the response to an unsafe
 //!   request leaves the agent's node before a commit that began after that part had arrived.
+//! - **G8 No more than the engine.** A port that the engine opens only on loopback, or not at a
+//!   fixed number, serves only the programs of the stack's home and of the computer that runs it.
+//!   A stack sees a forwarded device at an address of the LAN, except with synchronous replication.
 
 mod audience;
 mod browser;
+mod caller;
 mod clients;
 mod coalesce;
 mod connections;
@@ -97,11 +102,13 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use self::{
+    caller::Caller,
     connections::{Connections, InFlight},
     entrance::EntranceTable,
     listeners::BlockedPorts,
     spare_routing::wait_for_detour,
     stack_ports::ContainerPorts,
+    tunnel::PortServer,
 };
 use crate::{
     address::Addresses,
@@ -208,6 +215,12 @@ pub enum ConnectError {
     /// The agent has no such port: add one to its specification.
     #[error("{0} has no such port")]
     NoPort(Name),
+    /// The stack does not open the port to other computers: use it at the stack's home.
+    #[error(
+        "this port of {0} is open only on its home computer and on the computer that runs it; to \
+         use it here, publish it for your network, as in `8080:80`"
+    )]
+    Private(Name),
     /// The agent is a model server that is reserved for another account: wait for the end.
     #[error("{reservation}")]
     Reserved { reservation: String },
@@ -222,6 +235,8 @@ enum ConnectFailure {
     NotHere,
     /// The agent runs on that node, but has no such port.
     NoPort,
+    /// The port is closed to this node.
+    Private,
 }
 
 /// Creates the gateway, and accepts the tunnels of other members to the agents of this node.
@@ -234,11 +249,14 @@ pub(crate) fn start(
     traffic: TrafficTable,
     addresses: &Addresses,
 ) -> Gateway {
-    let host = base.host.clone();
-    let tasks = base.tasks.clone();
-    base.tunnels.register(move |_, request, stream| {
-        tunnel::accept(host.clone(), tasks.clone(), request, stream)
-    });
+    let entrance = EntranceTable::new(settings, addresses.watch());
+    let server = PortServer {
+        host: base.host.clone(),
+        tasks: base.tasks.clone(),
+        entrance: entrance.clone(),
+    };
+    base.tunnels
+        .register(move |from, request, stream| server.clone().accept(from, request, stream));
 
     let Base { net, host, requests, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
@@ -252,7 +270,7 @@ pub(crate) fn start(
         connections,
         blocked_ports: BlockedPorts::default(),
         container_ports: ContainerPorts::default(),
-        entrance: EntranceTable::new(settings, addresses.watch()),
+        entrance,
         endpoint_port: Arc::default(),
         meters,
         traces,
@@ -342,7 +360,9 @@ impl Gateway {
             Some(port) if !port.is_http => AgentPort::Tcp(number),
             _ => AgentPort::Http,
         };
-        self.connect(agent, port, Instant::now() + limit).await.is_ok()
+        self.connect(agent, port, Caller::Device, Instant::now() + limit)
+            .await
+            .is_ok()
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an
@@ -351,6 +371,7 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
+        caller: Caller,
         deadline: Instant,
     ) -> Result<NewConnection, ConnectError> {
         if !self.rpc.may_call() {
@@ -373,7 +394,7 @@ impl Gateway {
                 // Give up on this instance if its node falls silent while another one can answer.
                 let opened = tokio::select! {
                     biased;
-                    opened = self.open(&instance.name, port, route, patience) => opened,
+                    opened = self.open(&instance.name, port, caller, route, patience) => opened,
                     () = self.wait_for_route_loss(&instance) => Err(ConnectFailure::NotConnected),
                     () = wait_for_detour(self.rpc.routes(), agent, route.node) => {
                         Err(ConnectFailure::NotConnected)
@@ -383,6 +404,9 @@ impl Gateway {
                 let attempt = match opened {
                     Ok(tunnel) => return Ok(NewConnection { tunnel, instance, in_flight }),
                     Err(ConnectFailure::NoPort) => return Err(ConnectError::NoPort(instance.name)),
+                    Err(ConnectFailure::Private) => {
+                        return Err(ConnectError::Private(instance.name));
+                    }
                     Err(ConnectFailure::NotConnected) => PreviousAttempt::NotConnected(route),
                     Err(ConnectFailure::NotHere) => PreviousAttempt::NotHere(route),
                 };

@@ -8,6 +8,7 @@
 pub mod address;
 pub(crate) mod blob;
 mod catalog;
+mod closed_ports;
 mod confinement;
 mod continuity;
 pub(crate) mod cpu_limit;
@@ -27,6 +28,7 @@ pub mod probe;
 mod project;
 mod protocol;
 mod queue;
+mod redaction;
 mod relation;
 mod replacement;
 pub mod replica;
@@ -65,10 +67,11 @@ pub use precedence::{Confirmation, ReplicatedSince, SideRecord};
 pub use project::{
     AdoptedContainer, BindingProtocol, ComposeContainer, ComposeMount, ComposeState, DataRoot,
     InlineFile, LeaseTimes, Mount, MountClass, MountReason, MountRecord, NamedHosts,
-    NetworkEndpoint, NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth,
-    ProjectNetwork, ProjectService, PublishedPort, RelayedPort, ServiceAction, ServiceCheck,
-    ServiceCondition, ServiceGpus, ServiceHook, ServiceNetwork, ServicePhase, ServicePrivileges,
-    ServiceStatus, ServiceUlimit, SharedFolder, StackLease, SystemPath, path_within,
+    NetworkEndpoint, NetworkSubnet, PortBinding, PortScope, Project, ProjectDocument,
+    ProjectHealth, ProjectNetwork, ProjectService, PublishedPort, RelayedPort, ServiceAction,
+    ServiceCheck, ServiceCondition, ServiceGpus, ServiceHook, ServiceNetwork, ServicePhase,
+    ServicePrivileges, ServiceStatus, ServiceUlimit, SharedFolder, StackLease, SystemPath,
+    path_within,
 };
 pub use protocol::{MethodDescription, is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
@@ -100,7 +103,7 @@ pub struct Intent {
     pub moves: u64,
     /// Preferred node, chosen by a user; used while that node is up.
     pub pin: Option<NodeId>,
-    /// Node whose user started the agent. The stored value cannot be trusted, because any operator
+    /// Node whose user started the agent. The stored value cannot be trusted, because any admin
     /// can write an intent. Readers replace it with the node that signed the specification.
     pub owner: NodeId,
     /// Random id of the agent's data or state; zero for an agent that cannot have a data folder,

@@ -241,14 +241,17 @@ class WordPress:
 
 def origins(app, computers):
     """Yields each address of an app. Covey is never told the host names in `example.org`."""
-    for name in [*computers, "floating"]:
+    # No computer forwards a port of the host's network, so it exists only where the app runs.
+    is_forwarded = not isinstance(app, HomeAssistant)
+    for name in [*(computers if is_forwarded else computers[:1]), "floating"]:
         host = f"{name}.example.org"
         yield f"http://{socket.gethostbyname(host)}:{app.port}"
         yield f"http://{host}:{app.port}"
 
     yield f"https://{app.name}.home.example.org"
     yield f"http://{app.name}.local:{app.port}"
-    yield f"https://{app.name}.local:4704"
+    if is_forwarded:
+        yield f"https://{app.name}.local:4704"
 
 
 def visit(app, origin, deadline):

@@ -301,8 +301,12 @@ impl Table {
                 ["--pages".to_owned(), self.computer(host).node.panel(), "8081".to_owned()];
             for (service, answers) in self.ask(Place::Computer(host), &arguments) {
                 let is_dockers_port = host == stack_host && service == "a port on loopback";
+                let is_absent =
+                    host != stack_host && host != DESK && service == "a port on loopback";
                 for (page, answer) in answers {
-                    let expected = if page == "own page" || is_dockers_port {
+                    let expected = if is_absent {
+                        "[Errno 111] Connection refused"
+                    } else if page == "own page" || is_dockers_port {
                         "200"
                     } else {
                         "refused"

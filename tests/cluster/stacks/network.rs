@@ -1,5 +1,6 @@
 //! Names, networks and ports of stacks.
 
+mod closed_ports;
 mod like_compose;
 mod traefik;
 
@@ -52,6 +53,11 @@ fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
     // The gateway serves the home network, and gives no outsider a private address.
     attic.site(8_080).await_page("/", "wiki");
     attic.site(4_703).await_page("/", "wiki");
+    // Apps may trust the engine's gateway address, so a device comes from an address of the LAN.
+    for (computer, port) in [(&attic, 8_080), (&attic, 4_703), (&desk, 4_703)] {
+        let (_, page) = curl(&home, &device, &[&url(computer, port, "/cgi-bin/client")]);
+        assert!(page.contains(&Lan::address(desk.node.host()).to_string()), "{port}: {page}");
+    }
     assert_eq!(curl(&home, OUTSIDER, &[&url(&attic, 8_080, "/")]).0, 0);
     assert_eq!(curl(&home, OUTSIDER, &[&url(&attic, 4_703, "/")]).0, 403);
 
@@ -83,7 +89,10 @@ fn app_answers_through_its_proxy_at_the_floating_ip_after_a_power_loss() {
     home.registry.publish("web:1", Image::Busybox);
     desk.engine.run(&["network", "create", "proxy"]);
     for (name, service) in [
-        ("wiki", "volumes: ['./data:/www']"),
+        (
+            "wiki",
+            "volumes: ['./data:/www'], expose: ['8082'], ports: ['127.0.0.1:8081:80', '8080:80']",
+        ),
         ("edge", "ports: ['80:80'], command: 'nc -ll -p 80 -e nc wiki 80'"),
     ] {
         let text = format!(
@@ -100,7 +109,10 @@ fn app_answers_through_its_proxy_at_the_floating_ip_after_a_power_loss() {
     attic.node.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
     desk.node
         .await_cli(&["address", "set", &Lan::CLUSTER_ADDRESS.to_string()]);
-    desk.node.cli_ok(&["adopt", "--all", "--yes"]);
+    let new_ports = desk.adopt_all_and_compare_ports(&attic);
+    assert_eq!(Vec::from_iter(new_ports), [4_703, 8_080]);
+    desk.node.await_page("wiki");
+    assert_eq!(attic.node.http_get("wiki").unwrap().0, 403, "its web port is on loopback");
 
     let device = Lan::address(Household::DEVICE).to_string();
     let await_page = || {

@@ -129,6 +129,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::spares::",
         "::stacks::clients::variants::",
         "::stacks::editor::variants::",
+        "::stacks::network::closed_ports::variants::",
         "::stacks::network::stacks_that_share",
         "::stacks::network::variants::",
         "::stacks::scripts::stop_and_start",

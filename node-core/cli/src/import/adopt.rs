@@ -285,6 +285,7 @@ fn describe_details(adoption: &Adoption) -> Vec<String> {
     if !adoption.is_running {
         lines.push("The stack does not run now. Covey starts it on its existing data.".to_owned());
     }
+    lines.extend_from_slice(&adoption.new_ports);
     lines.extend_from_slice(&adoption.differences);
 
     for (service, files) in &adoption.written_files {

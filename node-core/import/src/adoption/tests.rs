@@ -74,6 +74,21 @@ fn differences_name_variables_without_their_values() {
 }
 
 #[test]
+fn plan_names_the_ports_that_newly_open() {
+    let ports = "ports: ['8080:80', '22:22', '127.0.0.1:5432:5432', '53:53/udp', '6379']";
+    let mut plan = plan(&format!("{SERVICE}, {ports}"));
+
+    let adoption = plan.agents[0].adopt(&[container()], &plan.notes);
+
+    let expected = [
+        "Your other computers also open ports 8080, 22 to your home network.",
+        "Covey opens a free port on localhost for the stack's port 6379.",
+        "Every computer also serves its web page at port 4703, and over HTTPS if that is on.",
+    ];
+    assert_eq!(adoption.new_ports, expected);
+}
+
+#[test]
 fn labels_of_each_compose_version_lead_to_the_file() {
     for file in ["/home/ann/shop/c.yml", "c.yml", "./c.yml", "shop/c.yml", "../shop/c.yml"] {
         let labels = [("working_dir", "/home/ann/shop"), ("config_files", file)]

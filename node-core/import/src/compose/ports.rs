@@ -2,7 +2,8 @@
 //!
 //! An entry of `ports` becomes a *binding*, which the container engine opens on the computer that
 //! runs the stack. Where possible it also becomes a port of the agent, which the *gateway* serves
-//! on every computer of the cluster, so that clients still reach the stack after it has moved.
+//! on other computers, so that clients still reach the stack after it has moved.
+//! [`AgentSpec::port_scope`] says on which.
 
 use std::ops::RangeInclusive;
 
@@ -49,17 +50,6 @@ impl ServiceReader<'_> {
             if !is_setup_step && self.suits_gateway(service, binding) && !served.contains(&numbers)
             {
                 let port = self.gateway_port(service, binding, entry)?;
-                if service.network == ServiceNetwork::Host && port.reach == PortReach::Lan {
-                    // Compose ignores such an entry, so its author may rely on a firewall.
-                    let note = format!(
-                        "ports: your other computers forward port {0} from your home network, even \
-                         if a firewall on its own computer blocks it; to prevent that, write \
-                         `127.0.0.1:{0}:{0}`",
-                        binding.target
-                    );
-                    self.note_changed(name, &note);
-                }
-
                 let target = Some(binding.target);
                 service.ports.push(PublishedPort { name: port.name.clone(), target });
                 self.parts.ports.push(port);
@@ -155,8 +145,8 @@ impl ServiceReader<'_> {
         };
 
         if service.network == ServiceNetwork::Host {
-            // The service already listens at this number on all of its computer's addresses, so
-            // only the other computers forward it.
+            // The engine ignores the entry, and no computer forwards the number. The port exists
+            // so that an admin can choose it for the stack's name under the domain.
             port.number = Some(target);
             port.published = None;
         }

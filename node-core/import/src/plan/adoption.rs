@@ -20,6 +20,10 @@ pub struct Adoption {
     pub written_files: BTreeMap<String, WrittenFiles>,
     /// Reasons why the adoption is not possible, as sentences that each name a remedy.
     pub obstacles: Vec<String>,
+    /// Sentences on the ports that open in addition to those of the engine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<String>>", optional)]
+    pub new_ports: Vec<String>,
 }
 
 /// Files in the writable layer of a container.

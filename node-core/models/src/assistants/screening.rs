@@ -8,7 +8,11 @@ use covey_node::control::{
     AgentLogs, ApiResult, Control, ErrorCode, EventPage, command::read, to_json,
 };
 use covey_node_logic::node::AgentView;
-use covey_types::{Name, agent::Port, event::EventKind};
+use covey_types::{
+    Name,
+    agent::{Port, Runtime},
+    event::EventKind,
+};
 use serde_json::Value;
 
 /// Executes `agent.logs`, but only for an existing agent that devices on the LAN cannot reach.
@@ -58,7 +62,9 @@ fn may_quote_stranger(kind: &EventKind, agents: &[AgentView]) -> bool {
 fn is_open_to_lan(agents: &[AgentView], name: &Name) -> bool {
     agents.iter().filter(|agent| has_name(agent, name)).any(|agent| {
         let has_host_name = agent.ports.iter().any(|port| !port.hosts.is_empty());
-        Port::is_any_on_lan(&agent.ports) || has_host_name
+        let is_open_by_itself =
+            matches!(&agent.runtime, Runtime::Project(project) if project.is_open_by_itself());
+        Port::is_any_on_lan(&agent.ports) || has_host_name || is_open_by_itself
     })
 }
 

@@ -13,14 +13,19 @@ use std::{
 };
 
 use covey_types::{
+    agent::AgentSpec,
+    certificate::WriteId,
     hlc::Stamp,
-    ids::NodeId,
+    ids::{Name, NodeId},
     wire::{self, OpenEnum as _},
 };
 
 use crate::{
-    gossip::hash::hash,
-    records::{SharedKey, SharedValue, SharedWrite, WriteSignature},
+    gossip::{
+        fallbacks::{self, ClosedFallback},
+        hash::hash,
+    },
+    records::{SharedKey, SharedValue, SharedWrite, WriteSignature, original_id},
 };
 
 /// All shared values, with a hash for each of 256 buckets of keys, so that a comparison transfers
@@ -39,6 +44,8 @@ pub struct SharedValues {
     hidden: BTreeMap<SharedKey, Vec<SharedEntry>>,
     /// XOR of the hashes of the current writes in each bucket that is not empty.
     buckets: BTreeMap<u8, u64>,
+    /// Derived from `entries`; see [`Self::as_fallback`].
+    closed_fallbacks: BTreeMap<Name, ClosedFallback>,
 }
 
 /// One write of a key.
@@ -79,6 +86,16 @@ impl SharedValues {
             return None;
         }
         Some(self.entries.get(key)?.value.known())
+    }
+
+    /// Returns the stored fallback of an update as it takes effect: without the ports that later
+    /// versions have closed.
+    #[must_use]
+    pub fn as_fallback<'a>(&'a self, stored: &'a Arc<AgentSpec>) -> &'a Arc<AgentSpec> {
+        self.closed_fallbacks
+            .get(&stored.name)
+            .filter(|fallback| Arc::ptr_eq(&fallback.stored, stored))
+            .map_or(stored, |fallback| &fallback.closed)
     }
 
     /// Returns the stamp of `key`, deleted or not. Its node is the verified writer.
@@ -156,6 +173,32 @@ impl SharedValues {
         self.stamp(key) < Some(stamp)
     }
 
+    /// Returns `true` if `write` is newer than the current write, or its whole form.
+    pub(crate) fn would_take(&self, write: &SharedWrite) -> bool {
+        self.current(&write.key).is_none_or(|current| {
+            let is_completed = current.value.is_redacted() && !write.is_redacted();
+            current.stamp < write.stamp || (current.stamp == write.stamp && is_completed)
+        })
+    }
+
+    /// Returns the ids of the current writes of `writer`, as its limit lists them.
+    pub(crate) fn write_ids(&self, writer: NodeId) -> BTreeSet<WriteId> {
+        self.entries
+            .iter()
+            .chain(&self.tombstones)
+            .filter(|(_, entry)| entry.stamp.node == writer)
+            .map(|(key, it)| original_id(key, it.stamp, &it.value, it.signature.as_deref()))
+            .collect()
+    }
+
+    /// Replaces the current write of `key` by its redacted form, and returns that.
+    pub(super) fn redact(&mut self, key: &SharedKey) -> Option<SharedWrite> {
+        let write = self.write_of(key)?.to_redacted();
+        let (key, entry) = SharedEntry::from_write(write.clone());
+        self.set_current(&key, Some(entry));
+        Some(write)
+    }
+
     /// Applies a write of this node; returns `false` for a write that is not newer.
     pub fn merge(&mut self, key: SharedKey, stamp: Stamp, value: SharedValue) -> bool {
         self.merge_write(SharedWrite::new(key, stamp, value))
@@ -163,7 +206,7 @@ impl SharedValues {
 
     /// Applies a write; returns `false` for a write that is not newer.
     pub(super) fn merge_write(&mut self, write: SharedWrite) -> bool {
-        if !self.is_newer(&write.key, write.stamp) {
+        if !self.would_take(&write) {
             return false;
         }
 
@@ -177,7 +220,7 @@ impl SharedValues {
     pub(super) fn review(
         &mut self,
         select: fn(&SharedKey) -> bool,
-        mut is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue) -> bool,
+        mut is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue, Option<&WriteSignature>) -> bool,
     ) -> Vec<(SharedKey, Option<SharedValue>)> {
         let keys: BTreeSet<SharedKey> = self
             .entries
@@ -195,7 +238,9 @@ impl SharedValues {
             let latest_valid = current
                 .into_iter()
                 .chain(hidden)
-                .filter(|entry| is_valid(&key, entry.stamp, &entry.value))
+                .filter(|entry| {
+                    is_valid(&key, entry.stamp, &entry.value, entry.signature.as_deref())
+                })
                 .max_by_key(|entry| entry.stamp);
 
             let latest_stamp = latest_valid.map(|entry| entry.stamp);
@@ -277,6 +322,13 @@ impl SharedValues {
             hidden.shrink_to_fit();
             self.hidden.insert(key.clone(), hidden);
         }
+
+        if let Some(name) = fallbacks::agent_of(key) {
+            match fallbacks::closed_fallback(self, name) {
+                Some(fallback) => self.closed_fallbacks.insert(name.clone(), fallback),
+                None => self.closed_fallbacks.remove(name),
+            };
+        }
     }
 
     /// Adds a write to the hash of its bucket, or takes it out again.
@@ -334,7 +386,7 @@ fn fingerprint(key: &SharedKey, stamp: Stamp) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{Name, Wall};
+    use covey_types::Wall;
 
     use super::*;
     use crate::records::{CounterEntry, WriterId};

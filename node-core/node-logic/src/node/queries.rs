@@ -207,7 +207,6 @@ impl Node {
             cluster: self.cluster(),
             cluster_name: self.cluster_name(),
             role: self.roster.role(self.me).unwrap_or(Role::Observer),
-            default_role: self.default_role(),
             version: self.machine.version.clone(),
             nodes_alive: count(present_nodes.len()),
             nodes_known: count(nodes.len()),
@@ -475,8 +474,13 @@ impl Node {
             kind: spec.kind(),
             traffic: None,
             runtime: without_file_contents(&spec.runtime),
-            ports: spec.ports.clone(),
-            remote_ports: if is_remote { spec.privileged_ports() } else { Vec::new() },
+            redacted: spec.redacted,
+            ports: super::served_ports::served_ports(spec, self.me, is_remote),
+            remote_ports: if is_remote {
+                super::served_ports::remote_ports(spec, self.me)
+            } else {
+                Vec::new()
+            },
             address: self.best_address(spec),
             capabilities: spec.capabilities.clone(),
             restart: spec.restart,
@@ -615,22 +619,22 @@ impl Node {
         self.data.revision(name)
     }
 
-    /// Returns `true` if a member may read the data folder of an agent: as an operator, or to run
+    /// Returns `true` if a member may read the data folder of an agent: as an admin, or to run
     /// the agent.
     #[must_use]
     pub fn may_read_data(&self, agent: &Name, member: NodeId) -> bool {
-        self.role_of(member) >= Some(Role::Operator)
+        self.role_of(member) == Some(Role::Admin)
             || desired_state(&self.gossip, agent)
                 .is_some_and(|desired| may_have_state(&desired, member, self.local_view()))
     }
 
     /// Returns `true` if a member may store snapshots of an agent: as a possible host, or as an
-    /// operator if the agent was removed.
+    /// admin if the agent was removed.
     #[must_use]
     pub fn may_keep_data(&self, agent: &Name, member: NodeId) -> bool {
         match desired_state(&self.gossip, agent) {
             Some(desired) => may_have_state(&desired, member, self.local_view()),
-            None => self.role_of(member) >= Some(Role::Operator),
+            None => self.role_of(member) == Some(Role::Admin),
         }
     }
 
@@ -718,16 +722,6 @@ impl Node {
     #[must_use]
     pub fn hand_off_target(&self, name: &Name) -> Option<NodeId> {
         self.migration.hand_off_target(name)
-    }
-
-    /// Returns the default role of the next member: admin until the cluster has two, so that it
-    /// survives the loss of either.
-    pub(super) fn default_role(&self) -> Role {
-        if self.admin_count() < 2 {
-            Role::Admin
-        } else {
-            Role::Operator
-        }
     }
 
     pub(super) fn admin_count(&self) -> usize {

@@ -8,7 +8,7 @@ use std::{net::Ipv4Addr, sync::Arc};
 
 use covey_types::{
     address::AddressUse,
-    agent::{AgentSpec, Port, PortReach},
+    agent::{AgentSpec, Port, PortReach, PortScope},
     event::EventKind,
     ids::{Name, NodeId},
 };
@@ -19,7 +19,7 @@ use crate::{
     node::Node,
     outbox::{CommandError, Entrance},
     records::{ServiceAccess, ServiceAccessRecord, SharedKey, SharedValue},
-    supervision::{sites, stored_agent},
+    supervision::{sites, status_of, stored_agent},
 };
 
 /// Lowest port that a node without root can open.
@@ -85,6 +85,7 @@ impl Node {
         let url = self.best_address(spec).or_else(|| {
             port.into_iter()
                 .chain(&spec.ports)
+                .filter(|port| spec.port_scope(port) == PortScope::Members)
                 .flat_map(|port| port.addresses(&spec.name))
                 .find(|address| address.contains(".local:"))
         });
@@ -226,7 +227,14 @@ impl Node {
 
         // An IP address names no agent, so only a fixed port leads to one.
         let ip = self.held_ip(&AddressUse::Cluster)?;
+        let holder = self.address_holder(&AddressUse::Cluster)?;
+        let is_beside_ip = status_of(&self.gossip, holder, &spec.name).is_some();
         let fixed_number = |port: &Port| {
+            // No computer forwards such a port, so the service has to listen at the address itself.
+            if spec.port_scope(port) != PortScope::Members {
+                return spec.host_network_number(port).filter(|_| is_beside_ip);
+            }
+
             let number = port
                 .published_number()
                 .or(port.tcp_number())
@@ -235,7 +243,14 @@ impl Node {
         };
         match web_port {
             Some(port) => Some(web_url(ip, fixed_number(port)?)),
-            None => Some(format!("{ip}:{}", spec.ports.iter().find_map(fixed_number)?)),
+            None => spec.ports.iter().find_map(|port| {
+                let number = fixed_number(port)?;
+                Some(if port.protocol.is_http() {
+                    web_url(ip, number)
+                } else {
+                    format!("{ip}:{number}")
+                })
+            }),
         }
     }
 
@@ -310,7 +325,8 @@ impl Node {
 
 /// Returns the address of a stack at its own `ip`.
 fn own_address(spec: &AgentSpec, ip: Ipv4Addr, web_port: Option<&Port>) -> String {
-    if let Some(number) = web_port.and_then(sites::number_of) {
+    let on_host_network = || spec.host_network_number(Port::first_http(&spec.ports)?);
+    if let Some(number) = web_port.and_then(sites::number_of).or_else(on_host_network) {
         return web_url(ip, number);
     }
 

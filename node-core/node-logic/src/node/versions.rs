@@ -94,11 +94,36 @@ pub enum SpecVersionState {
     Earlier,
 }
 
+fn public_changes(base: &AgentSpec, next: &AgentSpec) -> Vec<FieldChange> {
+    difference::between(&base.to_redacted(), &next.to_redacted())
+}
+
 impl Node {
     /// Returns the kept versions of an agent's specification, the latest first; none for an unknown
     /// agent. Replicas share one history.
     #[must_use]
     pub fn spec_versions(&self, name: &Name) -> Vec<SpecVersionView> {
+        self.version_views(name, |base, next| {
+            // A worker may be a reader of only one of the two.
+            if base.redacted || next.redacted {
+                public_changes(base, next)
+            } else {
+                difference::between(base, next)
+            }
+        })
+    }
+
+    /// Does the same as [`Self::spec_versions`], without the changes of private parts.
+    #[must_use]
+    pub fn redacted_versions(&self, name: &Name) -> Vec<SpecVersionView> {
+        self.version_views(name, public_changes)
+    }
+
+    fn version_views(
+        &self,
+        name: &Name,
+        compare: fn(&AgentSpec, &AgentSpec) -> Vec<FieldChange>,
+    ) -> Vec<SpecVersionView> {
         let Some(spec) = self.spec(name) else { return Vec::new() };
         let versions = versions_of(&self.gossip, &spec.name);
         let update = Update::of(&self.gossip, &spec.name);
@@ -125,7 +150,7 @@ impl Node {
             };
 
             let base = versions.iter().find(|base| Some(base.number) == version.previous);
-            let changes = base.map(|base| difference::between(base.spec, version.spec));
+            let changes = base.map(|base| compare(base.spec, version.spec));
             views.push(SpecVersionView {
                 number: version.number,
                 previous: version.previous,
@@ -206,14 +231,12 @@ impl Node {
         }
 
         let update = AgentOrder::update(spec, &self.gossip)?;
-        self.start_agent(actor, AgentOrder { restores_data: true, ..update })?;
+        self.with_secrets(actor, secrets.into_iter().map(Into::into).collect(), |node| {
+            node.start_agent(actor, AgentOrder { restores_data: true, ..update })
+        })?;
 
         for (name, order) in orders {
             DataService::submit_replacement(name, order, &mut self.out);
-        }
-        for (secret, value) in secrets {
-            let keep_audience = None;
-            self.set_secret(actor, secret, value, keep_audience)?;
         }
         Ok(())
     }
@@ -253,8 +276,14 @@ impl Node {
             .agent(&instance)
             .is_some_and(|agent| agent.should_run && agent.phase != Some(AgentPhase::Running));
         let verb = if is_down { "is trying to go" } else { "went" };
+        let has_closed_ports = update.fallback().is_some_and(|stored| **stored.spec != *spec);
+        let ports = if has_closed_ports {
+            " Ports that the update closed stay closed."
+        } else {
+            ""
+        };
         let detail = format!(
-            "Covey {verb} back to the previous version{secrets}. The new version: {reason}"
+            "Covey {verb} back to the previous version{secrets}.{ports} The new version: {reason}"
         );
 
         let subject = Subject::Agent(instance.clone());

@@ -33,9 +33,6 @@ pub struct StatusView {
     pub cluster: ClusterId,
     pub cluster_name: String,
     pub role: Role,
-    /// Default role of the next admitted node: `admin` until the cluster has two, so that it
-    /// survives the loss of either.
-    pub default_role: Role,
     pub version: String,
     /// Number of live members, including this node.
     pub nodes_alive: u32,
@@ -328,11 +325,15 @@ pub struct AgentView {
     pub traffic: Option<AgentTraffic>,
     /// Runtime, without the contents of its files.
     pub runtime: Runtime,
+    /// `true` if the command, the variables and the other private parts are left out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub redacted: bool,
     /// Ports of the agent. The first HTTP port is reached at `http://NAME.localhost`, with the port
     /// number of the panel. A TCP port is reached at `localhost:NUMBER`.
     pub ports: Vec<Port>,
-    /// Ports below 1024 of a stack that runs on another node. This node would need root rights to
-    /// forward them from `localhost`.
+    /// Ports of a stack on another node that this node does not forward from `localhost`, such as
+    /// those below 1024, which need root rights.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<u16>>")]
     pub remote_ports: Vec<u16>,

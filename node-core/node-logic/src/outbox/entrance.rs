@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_types::ids::Name;
+use covey_types::ids::{Name, NodeId};
 
 /// Addresses under which this node serves agents, wherever they run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -49,6 +49,10 @@ pub struct StackPort {
     pub is_public: bool,
     /// `true` if this node forwards `number` to another computer.
     pub is_forwarded: bool,
+    /// `true` if only the programs of `home`, and of the computer that runs the stack, may connect.
+    pub is_private: bool,
+    /// Home of the stack.
+    pub home: Option<NodeId>,
 }
 
 /// Web service that answers at `https://NAME.DOMAIN`.

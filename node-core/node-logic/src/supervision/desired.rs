@@ -189,14 +189,14 @@ fn in_effect<'a>(gossip: &'a GossipState, latest: &'a Arc<AgentSpec>) -> &'a Arc
     fallback_in_effect(gossip, &latest.name).map_or(latest, |fallback| fallback.spec)
 }
 
-/// Returns the version that an agent has fallen back to; `None` unless its update has failed.
+/// Returns the version that an agent has fallen back to, without the ports that its update has
+/// closed; `None` unless that update has failed.
 fn fallback_in_effect<'a>(gossip: &'a GossipState, name: &Name) -> Option<KnownVersion<'a>> {
     let update = Update::of(gossip, name)?;
-    if update.failure().is_some() {
-        update.fallback()
-    } else {
-        None
-    }
+    update.failure()?;
+
+    let fallback = update.fallback()?;
+    Some(KnownVersion { spec: gossip.shared().as_fallback(fallback.spec), ..fallback })
 }
 
 /// Returns the intent under exactly this name, with its amendment. A replica has one only if a user

@@ -11,7 +11,8 @@
 //!
 //! On the computer that runs a stack, the container engine listens at the ports that the stack
 //! publishes (its *bindings*), so the node leaves those numbers alone. The other nodes forward
-//! them as plain TCP, even if they speak HTTP, so that a move changes nothing for the clients.
+//! them as plain TCP, even if they speak HTTP, so that a move changes nothing for the clients. They
+//! forward only what the engine opens to the network: see [`PortScope`].
 
 mod entrance;
 pub(crate) mod sites;
@@ -20,8 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, BindingProtocol, Port, PortProtocol, ProgramPolicy, Runtime,
-        RuntimeKind, ServiceNetwork, SpecError,
+        AgentPhase, AgentSpec, BindingProtocol, Port, PortProtocol, PortScope, ProgramPolicy,
+        Runtime, RuntimeKind, ServiceNetwork, SpecError,
     },
     certificate::Role,
     ids::{Name, NodeId},
@@ -91,6 +92,15 @@ pub(super) struct TcpPorts {
     pub(super) entrance: Entrance,
     /// Consent at the last update.
     consent: ListenerConsent,
+}
+
+/// Ports that this node may forward to other computers.
+#[derive(Debug, Default)]
+struct RemotePorts {
+    /// Ports for the programs of this computer.
+    open: BTreeMap<u16, Name>,
+    /// Ports for its containers, which under Compose reach no port on loopback.
+    shared: BTreeMap<u16, Name>,
 }
 
 impl TcpPorts {
@@ -168,8 +178,8 @@ impl TcpPorts {
         let neighbours = neighbours(me, view);
         let local_ports = ports_in_use(hosted);
         let site = NodeSite { me, neighbours: &neighbours, local_ports: &local_ports };
-        let mut open = self.ports_of_remote_agents(site, reporters, view);
-        let for_containers = ports_for_containers(&open, hosted);
+        let RemotePorts { mut open, shared } = self.ports_of_remote_agents(site, reporters, view);
+        let for_containers = ports_for_containers(shared, hosted);
 
         // A listener on loopback displaces any local server, so it needs the consent of this node.
         self.consent = ListenerConsent::of(me, view);
@@ -195,8 +205,8 @@ impl TcpPorts {
         site: NodeSite<'_>,
         reporters: &ReportingNodes,
         view: LocalView<'_>,
-    ) -> BTreeMap<u16, Name> {
-        let mut ports = BTreeMap::new();
+    ) -> RemotePorts {
+        let mut ports = RemotePorts::default();
 
         // The two sides of a partition may have given the same number to different agents. Later
         // inserts overwrite earlier ones, so going in reverse lets the first name win everywhere.
@@ -219,9 +229,14 @@ impl TcpPorts {
                 continue;
             }
 
-            for number in spec.ports.iter().filter_map(|port| forwarded_number(spec, port)) {
-                if !site.local_ports.contains(&number) {
-                    ports.insert(number, spec.name.clone());
+            for port in spec.ports.iter().filter(|port| spec.is_forwarded_by(port, site.me)) {
+                if let Some(number) = forwarded_number(spec, port)
+                    && !site.local_ports.contains(&number)
+                {
+                    ports.open.insert(number, spec.name.clone());
+                    ports
+                        .shared
+                        .extend(shared_number(spec, port).zip(Some(spec.name.clone())));
                 }
             }
         }
@@ -238,6 +253,11 @@ fn forwarded_number(spec: &AgentSpec, port: &Port) -> Option<u16> {
         return bound.or_else(|| spec.host_network_number(port));
     }
     port.tcp_number()
+}
+
+/// Like [`forwarded_number`], for a port that exists on every member.
+fn shared_number(spec: &AgentSpec, port: &Port) -> Option<u16> {
+    forwarded_number(spec, port).filter(|_| spec.port_scope(port) == PortScope::Members)
 }
 
 /// Returns `true` if an agent may need a listener, or an entry in the [`Entrance`].
@@ -272,13 +292,13 @@ fn ports_in_use(hosted: &BTreeMap<Name, HostedAgent>) -> BTreeSet<u16> {
 
 /// Returns the ports through which the containers of this node reach remote and hosted agents.
 fn ports_for_containers(
-    remote_ports: &BTreeMap<u16, Name>,
+    remote_ports: BTreeMap<u16, Name>,
     hosted: &BTreeMap<Name, HostedAgent>,
 ) -> BTreeMap<u16, Name> {
-    let mut ports = remote_ports.clone();
+    let mut ports = remote_ports;
     for agent in hosted.values().filter(|agent| !is_starting_program(agent)) {
         let spec = &agent.spec;
-        for number in spec.ports.iter().filter_map(|port| forwarded_number(spec, port)) {
+        for number in spec.ports.iter().filter_map(|port| shared_number(spec, port)) {
             ports.insert(number, spec.name.clone());
         }
     }

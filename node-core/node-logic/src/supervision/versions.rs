@@ -24,7 +24,7 @@ use crate::{
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KnownVersion<'a> {
     /// Slot in the history; `None` for a latest specification that the history lacks.
-    slot: Option<u8>,
+    pub(super) slot: Option<u8>,
     /// When the version was written, and by which node. That node owns the agent in this version.
     pub(crate) written: Stamp,
     pub(crate) number: u32,

@@ -49,7 +49,8 @@ pub struct UpdateAgent {
 }
 
 /// Updates an agent to an earlier specification, which becomes its latest version. By default, the
-/// agent's data stays as it is, unless the latest update is still in progress.
+/// agent's data stays as it is, unless the latest update is still in progress. Ports that have been
+/// closed since stay closed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -80,7 +81,15 @@ pub(super) async fn history(
     request: GetAgentHistory,
 ) -> ApiResult<Vec<SpecVersionView>> {
     let name = request.name.clone();
-    let versions = control.node.read(move |node| node.spec_versions(&name)).await?;
+    let is_restricted = control.caller.is_restricted_device();
+    let versions = control.node.read(move |node| {
+        if is_restricted {
+            node.redacted_versions(&name)
+        } else {
+            node.spec_versions(&name)
+        }
+    });
+    let versions = versions.await?;
 
     if versions.is_empty() {
         return Err(ErrorCode::UnknownAgent { name: request.name }.into());
@@ -130,7 +139,7 @@ pub(super) async fn roll_back(
         .read(move |node| node.spec_version(&agent, number).cloned())
         .await?
         .ok_or_else(|| ErrorCode::bad_value("version", number.to_string()))?;
-    let mut spec = Arc::unwrap_or_clone(stored_spec);
+    let mut spec = without_closed_ports(control, &stored_spec).await?;
 
     if let Runtime::Project(project) = &mut spec.runtime {
         // A rollback should not change the policy for image updates. Clear the old version's
@@ -171,6 +180,25 @@ pub(super) async fn roll_back(
     }
 
     Ok(changes)
+}
+
+/// Returns an earlier version without the ports that have been closed since. Fails if it differs
+/// from the version in effect in nothing else, because the person then expects them to open.
+async fn without_closed_ports(control: &Control, earlier: &AgentSpec) -> ApiResult<AgentSpec> {
+    let current = spec_in_effect(control, &earlier.name).await?;
+    let spec = earlier.without_reopening(&current);
+
+    if spec != *earlier && spec == *current {
+        // After a failed update, a rollback to the version in effect only ends the problem.
+        let versions = history(control, GetAgentHistory { name: spec.name.clone() }).await?;
+        let latest = versions.first().map(|latest| &latest.state);
+        if !matches!(latest, Some(SpecVersionState::Failed { .. })) {
+            let needed = "a version that differs in more than its ports, because it never reopens \
+                          a port that you have closed; to open the port, edit the agent";
+            return Err(needs("a rollback", needed));
+        }
+    }
+    Ok(spec)
 }
 
 /// Returns the number of the version before the latest one.

@@ -24,7 +24,7 @@ use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{
-    ClientLimits, ClientSource, Downstream, Gateway, agent_of,
+    AgentPort, ClientLimits, ClientSource, Downstream, Gateway, agent_of,
     entrance::EntranceTable,
     model_requests::{has_model_key, is_model_request},
     names::lan_agent,
@@ -50,6 +50,8 @@ pub(super) struct AudienceListener {
 
 /// Response to a client with a public address that asks for a stack.
 const PUBLIC_CLIENT_TEXT: &str = "From a public address, use the port that this stack publishes, on the computer that runs it.\n";
+/// Response to a container that asks for a private port of a stack.
+const CONTAINER_TEXT: &str = "This stack doesn't open its port to other containers. Put both in one network, as with Compose.\n";
 /// Idle time after which TCP keepalive probes check that a client is still connected.
 const KEEPALIVE_TIME: Duration = Duration::from_mins(1);
 
@@ -136,6 +138,13 @@ impl Gateway {
             && table.would_disguise(peer.ip(), agent)
         {
             return (StatusCode::FORBIDDEN, PUBLIC_CLIENT_TEXT).into_response();
+        }
+
+        if let Audience::Containers(_) = audience
+            && let Some(agent) = &agent
+            && self.entrance.is_private(agent, AgentPort::Http)
+        {
+            return (StatusCode::FORBIDDEN, CONTAINER_TEXT).into_response();
         }
 
         // A device's key for the models must not reach an agent, whatever host the request names.

@@ -19,7 +19,7 @@ use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::{AgentPort, http::ROUTE_CHECK_INTERVAL, keep_alive::KeepAlive};
+use super::{AgentPort, Caller, http::ROUTE_CHECK_INTERVAL, keep_alive::KeepAlive};
 use crate::{base::supervisor::Supervisor, observe::traffic::TrafficMeter};
 
 /// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
@@ -63,6 +63,7 @@ struct ConnectionTable {
 pub(super) struct HttpConnection {
     pub(super) instance: Instance,
     pub(super) port: AgentPort,
+    pub(super) caller: Caller,
     pub(super) opened: Instant,
     /// `true` if the instance is on another node.
     pub(super) is_remote: bool,
@@ -137,6 +138,7 @@ impl Connections {
         &self,
         instance: Instance,
         port: AgentPort,
+        caller: Caller,
         sender: SendRequest<Body>,
         meter: Arc<TrafficMeter>,
     ) -> HttpConnection {
@@ -144,6 +146,7 @@ impl Connections {
         HttpConnection {
             instance,
             port,
+            caller,
             opened: Instant::now(),
             is_remote: false,
             sender,
@@ -183,10 +186,14 @@ impl Connections {
         &self,
         instance: &Instance,
         port: AgentPort,
+        caller: Caller,
     ) -> Option<(HttpConnection, InFlight)> {
         let mut table = self.0.lock();
         let index = table.idle.iter().rposition(|idle| {
-            idle.instance == *instance && idle.port == port && idle.sender.is_ready()
+            idle.instance == *instance
+                && idle.port == port
+                && idle.caller == caller
+                && idle.sender.is_ready()
         })?;
         let connection = table.idle.remove(index)?;
         Some((connection, self.begin_in(&mut table, &instance.name)))
@@ -239,6 +246,7 @@ mod tests {
     use super::*;
 
     const PORT: AgentPort = AgentPort::Http;
+    const CALLER: Caller = Caller::Device;
     const OWN_ID: NodeId = NodeId([1; 32]);
 
     fn instance(name: &str, node: u8, epoch: u64) -> Instance {
@@ -254,22 +262,36 @@ mod tests {
         sender.ready().await.unwrap();
         let connections = Connections::default();
 
-        connections.keep(connections.wrap(instance("photos", 1, 1), PORT, sender, Arc::default()));
+        connections.keep(connections.wrap(
+            instance("photos", 1, 1),
+            PORT,
+            CALLER,
+            sender,
+            Arc::default(),
+        ));
         assert!(
-            connections.take(&instance("photos", 1, 2), PORT).is_none(),
+            connections.take(&instance("photos", 1, 2), PORT, CALLER).is_none(),
             "it is a later instance"
         );
         assert!(
             connections
-                .take(&instance("photos", 1, 1), AgentPort::Tcp(81))
+                .take(&instance("photos", 1, 1), AgentPort::Tcp(81), CALLER)
                 .is_none()
         );
-        let (connection, _) = connections.take(&instance("photos", 1, 1), PORT).unwrap();
-        assert!(connections.take(&instance("photos", 1, 1), PORT).is_none(), "it is in use");
+        assert!(
+            connections
+                .take(&instance("photos", 1, 1), PORT, Caller::Proxy)
+                .is_none()
+        );
+        let (connection, _) = connections.take(&instance("photos", 1, 1), PORT, CALLER).unwrap();
+        assert!(
+            connections.take(&instance("photos", 1, 1), PORT, CALLER).is_none(),
+            "it is in use"
+        );
 
         connections.keep(connection);
         assert_eq!(server.read(&mut [0]).await.unwrap(), 0, "it is closed after a while");
-        assert!(connections.take(&instance("photos", 1, 1), PORT).is_none());
+        assert!(connections.take(&instance("photos", 1, 1), PORT, CALLER).is_none());
     }
 
     #[tokio::test(start_paused = true)]
@@ -279,7 +301,13 @@ mod tests {
         drop(tokio::spawn(connection.without_shutdown()));
         let supervisor = Supervisor::default();
         let connections = Connections::new(supervisor.clone());
-        connections.keep(connections.wrap(instance("photos", 1, 1), PORT, sender, Arc::default()));
+        connections.keep(connections.wrap(
+            instance("photos", 1, 1),
+            PORT,
+            CALLER,
+            sender,
+            Arc::default(),
+        ));
         yield_now().await;
 
         supervisor.faults.plant_panic("connection expiry");

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 
 use covey_cluster_logic::settings::Subnets;
 use covey_node_logic::outbox::{Entrance, StackPort};
-use covey_types::{Name, network::NetworkId};
+use covey_types::{Name, NodeId, network::NetworkId};
 use tokio::sync::watch;
 
 use super::AgentPort;
@@ -110,6 +110,23 @@ impl EntranceTable {
     /// every web page and every container there, so the gateway does too.
     pub(super) fn is_public(&self, agent: &Name, port: AgentPort) -> bool {
         self.stack_port(agent, port).is_some_and(|port| port.is_public)
+    }
+
+    /// Returns `true` for a port of a stack that only the programs of two computers may use.
+    pub(super) fn is_private(&self, agent: &Name, port: AgentPort) -> bool {
+        self.stack_port(agent, port).is_some_and(|port| port.is_private)
+    }
+
+    /// Returns `true` if `node`, which does not run `agent`, may not connect to its port.
+    pub(super) fn is_closed_to(&self, node: NodeId, agent: &Name, port: AgentPort) -> bool {
+        // Without a port for models, their requests lead to the first HTTP port.
+        let port = if port == AgentPort::Models {
+            AgentPort::Http
+        } else {
+            port
+        };
+        self.stack_port(agent, port)
+            .is_some_and(|port| port.is_private && port.home != Some(node))
     }
 
     /// Returns the cluster's address, whichever computer holds it.

@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, Downstream, Gateway, NewConnection, RETRY_INTERVAL,
+    AgentPort, CONNECT_TIMEOUT, Caller, Downstream, Gateway, NewConnection, RETRY_INTERVAL,
     clients::ClientLimits,
     connections::{InFlight, Instance},
     headers::prepare,
@@ -115,6 +115,7 @@ impl Gateway {
         client: &Downstream,
         count: &mut PendingCount<'_>,
     ) -> Result<(hyper::Response<Incoming>, InFlight), GatewayError> {
+        let caller = Caller::of(request.headers(), client);
         let (mut parts, body) = request.into_parts();
         prepare_call(&mut parts, client);
         let mut request = Request::from_parts(parts, body);
@@ -124,7 +125,7 @@ impl Gateway {
         loop {
             attempts += 1;
             let (mut sender, in_flight) =
-                self.grpc_connection(agent, port, client, deadline).await?;
+                self.grpc_connection(agent, port, caller, client, deadline).await?;
             let mut failure = match sender.requests.try_send_request(request).await {
                 Ok(response) => {
                     count.finish_in(&sender.meter, response.status().as_u16());
@@ -150,6 +151,7 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
+        caller: Caller,
         client: &Downstream,
         deadline: Instant,
     ) -> Result<(GrpcSender, InFlight), GatewayError> {
@@ -160,7 +162,7 @@ impl Gateway {
         }
 
         let NewConnection { tunnel, instance, in_flight } =
-            self.connect(agent, port, deadline).await?;
+            self.connect(agent, port, caller, deadline).await?;
 
         let executor = InstanceExecutor { gateway: self.clone(), instance: instance.clone() };
         let mut builder = Builder::new(executor);

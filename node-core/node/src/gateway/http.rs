@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, ConnectError, Downstream, Gateway, NewConnection, agent_of,
+    AgentPort, Caller, ConnectError, Downstream, Gateway, NewConnection, agent_of,
     audience::host_of,
     connections::{HttpConnection, InFlight, Instance},
     exchange::{AgentResponseBody, HttpExchange},
@@ -102,6 +102,7 @@ impl Gateway {
                 response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
+            let caller = Caller::of(request.headers(), client);
             self.rewrite_request(&mut request, client, wants_upgrade);
             let exchange = HttpExchange {
                 agent: target,
@@ -110,8 +111,8 @@ impl Gateway {
                 connections: &self.connections,
                 tasks: &self.tasks,
             };
-            let idle = self.take_idle_connection(target, port);
-            let open = |deadline| self.open_http(target, port, wants_upgrade, deadline);
+            let idle = self.take_idle_connection(target, port, caller);
+            let open = |deadline| self.open_http(target, port, caller, wants_upgrade, deadline);
             exchange.run(&mut request, idle, open, &mut count).await
         };
 
@@ -219,6 +220,7 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
+        caller: Caller,
     ) -> Option<(HttpConnection, InFlight)> {
         // This node may have lost the right to call agents since it opened the connection.
         if !self.rpc.may_call() {
@@ -235,7 +237,7 @@ impl Gateway {
         if is_local && !self.host.accepts_requests(&instance.name, instance.route.epoch) {
             return None;
         }
-        self.connections.take(&instance, port)
+        self.connections.take(&instance, port, caller)
     }
 
     /// Opens an HTTP/1.1 connection to an instance of `agent`, and drives it in a new task.
@@ -243,11 +245,12 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
+        caller: Caller,
         wants_upgrade: bool,
         deadline: Instant,
     ) -> Result<(HttpConnection, InFlight), GatewayError> {
         let NewConnection { mut tunnel, instance, in_flight } =
-            self.connect(agent, port, deadline).await?;
+            self.connect(agent, port, caller, deadline).await?;
         // The agent may respond and close early. Tunnels to HTTP ports allow for that already.
         if port != AgentPort::Http {
             tunnel = Box::new(LingeringStream::new(tunnel));
@@ -275,7 +278,7 @@ impl Gateway {
             .spawn(async move { gateway.run_connection(&target, connection).await });
 
         let meter = self.meters.meter(&instance.name);
-        let mut connection = self.connections.wrap(instance, port, sender, meter);
+        let mut connection = self.connections.wrap(instance, port, caller, sender, meter);
         connection.is_remote = connection.instance.route.node != self.net.node();
         Ok((connection, in_flight))
     }
@@ -322,7 +325,9 @@ impl GatewayError {
             Self::Connect(ConnectError::Agent(AgentCallError::Unknown { .. })) => {
                 StatusCode::NOT_FOUND
             }
-            Self::Connect(ConnectError::Agent(AgentCallError::Refused)) => StatusCode::FORBIDDEN,
+            Self::Connect(
+                ConnectError::Agent(AgentCallError::Refused) | ConnectError::Private(_),
+            ) => StatusCode::FORBIDDEN,
             Self::Connect(ConnectError::Agent(_) | ConnectError::Reserved { .. }) => {
                 StatusCode::SERVICE_UNAVAILABLE
             }

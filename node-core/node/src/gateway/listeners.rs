@@ -26,7 +26,7 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, ClientLimits, Downstream, Gateway, LoopbackListener,
+    AgentPort, CONNECT_TIMEOUT, Caller, ClientLimits, Downstream, Gateway, LoopbackListener,
     browser::{Opening, read_opening},
     clients::ClientSlots,
     headers::{FOREIGN_PAGE_TEXT, is_from_listed_origin, is_local},
@@ -241,7 +241,7 @@ impl Gateway {
         let address = Downstream::new(peer.ip()).address;
         let replica = self.replica_for(&agent, address.as_bytes());
         let target = replica.as_ref().unwrap_or(&agent);
-        let mut connection = match self.connect(target, port, deadline).await {
+        let mut connection = match self.connect(target, port, Caller::at(peer), deadline).await {
             Ok(connection) => connection,
             Err(error) => {
                 tracing::debug!(%agent, number, %error, "client is disconnected");

@@ -13,7 +13,7 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, ConnectError, Gateway, NewConnection,
+    AgentPort, CONNECT_TIMEOUT, Caller, ConnectError, Gateway, NewConnection,
     connections::{InFlight, Instance},
 };
 
@@ -41,7 +41,7 @@ impl Gateway {
     /// See [`ConnectError`].
     pub async fn connect_mcp(&self, agent: &Name) -> Result<McpConnection, ConnectError> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        let connection = self.connect(agent, AgentPort::Mcp, deadline).await?;
+        let connection = self.connect(agent, AgentPort::Mcp, Caller::Program, deadline).await?;
         let NewConnection { tunnel, instance, in_flight } = connection;
 
         let stream = BufReader::new(tunnel);

@@ -4,7 +4,7 @@
 //! both nodes relay the bytes of the connection.
 
 use std::{
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
     time::Duration,
 };
 
@@ -13,7 +13,7 @@ use covey_node_logic::outbox::Route;
 use covey_os::task::TaskSet;
 use covey_runner::Host;
 use covey_types::{
-    Epoch, Name,
+    Epoch, Name, NodeId,
     agent::{PortProtocol, probe::is_web_port},
     certificate::Role,
 };
@@ -26,8 +26,13 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CommitFilters, ConnectFailure, Gateway, first_client::FirstClient,
-    keep_alive::STOP_DELAY, model_filter::filtered, upload::LingeringStream,
+    AgentPort, CommitFilters, ConnectFailure, Gateway,
+    caller::{Caller, lan_address},
+    entrance::EntranceTable,
+    first_client::FirstClient,
+    keep_alive::STOP_DELAY,
+    model_filter::filtered,
+    upload::LingeringStream,
 };
 use crate::base::tunnel::{TunnelRequest, open_lasting, read, write};
 
@@ -37,6 +42,17 @@ pub(super) struct PortRequest {
     agent: Name,
     epoch: Epoch,
     port: AgentPort,
+    /// `true` for [`Caller::Proxy`]. Every other client of another node is a device.
+    #[serde(default)]
+    is_for_proxy: bool,
+}
+
+/// Part of the gateway that serves the tunnels of other members.
+#[derive(Clone, Debug)]
+pub(super) struct PortServer {
+    pub(super) host: Host,
+    pub(super) tasks: TaskSet,
+    pub(super) entrance: EntranceTable,
 }
 
 impl TunnelRequest for PortRequest {
@@ -76,7 +92,7 @@ impl Gateway {
         route: Route,
     ) -> BoxFuture<'a, Option<Tunnel>> {
         Box::pin(async move {
-            self.open(agent, AgentPort::Models, route, RESPONSE_TIMEOUT)
+            self.open(agent, AgentPort::Models, Caller::Program, route, RESPONSE_TIMEOUT)
                 .await
                 .ok()
         })
@@ -88,11 +104,15 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
+        caller: Caller,
         route: Route,
         patience: Duration,
     ) -> Result<Tunnel, ConnectFailure> {
         if route.node == self.net.node() {
-            return match connect_local(&self.host, &self.tasks, agent, route.epoch, port).await {
+            let is_remote = false;
+            let (host, tasks) = (&self.host, &self.tasks);
+            let result = connect_local(host, tasks, agent, route.epoch, port, caller, is_remote);
+            return match result.await {
                 Ok(stream) => Ok(stream),
                 Err(TunnelAnswer::NoPort) => Err(ConnectFailure::NoPort),
                 Err(TunnelAnswer::Connected | TunnelAnswer::NotHere) => {
@@ -101,8 +121,15 @@ impl Gateway {
             };
         }
 
+        // The agent's node refuses too, but its answer does not say why.
+        if self.entrance.is_closed_to(self.net.node(), agent, port) {
+            return Err(ConnectFailure::Private);
+        }
+
         let handshake = async {
-            let request = PortRequest { agent: agent.clone(), epoch: route.epoch, port };
+            let is_for_proxy = caller == Caller::Proxy;
+            let request =
+                PortRequest { agent: agent.clone(), epoch: route.epoch, port, is_for_proxy };
             let mut tunnel = open_lasting(&self.net, route.node, &request).await.ok()?;
             let response = read(&mut tunnel).await.ok()?;
             Some((tunnel, response))
@@ -124,20 +151,30 @@ impl Gateway {
     }
 }
 
-/// Connects a tunnel that a member opened to a port of an instance, until either side closes it.
-pub(super) async fn accept(host: Host, tasks: TaskSet, request: PortRequest, mut tunnel: Tunnel) {
-    let PortRequest { agent, epoch, port } = request;
-    host.expect_requests(&agent, epoch, STOP_DELAY);
-    let result = connect_local(&host, &tasks, &agent, epoch, port).await;
-    let response = match &result {
-        Ok(_) => TunnelAnswer::Connected,
-        Err(refusal) => *refusal,
-    };
+impl PortServer {
+    /// Connects a tunnel of the member `from` to a port of an instance, until it is closed.
+    pub(super) async fn accept(self, from: NodeId, request: PortRequest, mut tunnel: Tunnel) {
+        let Self { host, tasks, entrance } = self;
+        let PortRequest { agent, epoch, port, is_for_proxy } = request;
 
-    if write(&mut tunnel, &response).await.is_ok()
-        && let Ok(mut stream) = result
-    {
-        relay_bytes(&mut tunnel, &mut stream).await;
+        let result = if entrance.is_closed_to(from, &agent, port) {
+            Err(TunnelAnswer::NoPort)
+        } else {
+            host.expect_requests(&agent, epoch, STOP_DELAY);
+            let caller = if is_for_proxy { Caller::Proxy } else { Caller::Device };
+            let is_remote = true;
+            connect_local(&host, &tasks, &agent, epoch, port, caller, is_remote).await
+        };
+        let response = match &result {
+            Ok(_) => TunnelAnswer::Connected,
+            Err(refusal) => *refusal,
+        };
+
+        if write(&mut tunnel, &response).await.is_ok()
+            && let Ok(mut stream) = result
+        {
+            relay_bytes(&mut tunnel, &mut stream).await;
+        }
     }
 }
 
@@ -157,6 +194,8 @@ async fn connect_local(
     agent: &Name,
     epoch: Epoch,
     port: AgentPort,
+    caller: Caller,
+    is_remote: bool,
 ) -> Result<Tunnel, TunnelAnswer> {
     // A hosted API lies behind a URL, and has no port on this node.
     if port == AgentPort::Models
@@ -188,12 +227,7 @@ async fn connect_local(
     };
     let (number, protocol) = *matching_port.ok_or(TunnelAnswer::NoPort)?;
 
-    let stream = match host.is_host_network_port(agent, epoch, number) {
-        // On other systems, containers run in a virtual machine that only loopback leads to.
-        Some(true) if cfg!(target_os = "linux") => connect_as_device(number).await,
-        Some(_) => connect(number).await,
-        None => None,
-    };
+    let stream = connect_as(caller, is_remote, host, agent, epoch, number).await;
     let stream = stream.ok_or(TunnelAnswer::NotHere)?;
     // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
@@ -227,21 +261,32 @@ async fn connect_local(
     Ok(stream)
 }
 
-/// Connects to a port at this computer's address in the LAN.
-///
-/// Through loopback, devices would reach a server that listens only there, and would get the rights
-/// that many servers give to `localhost`.
-async fn connect_as_device(number: u16) -> Option<TcpStream> {
-    let networks = covey_net::local_networks();
-    let is_in_lan = |ip: &IpAddr| match ip {
-        IpAddr::V4(ip) => networks.iter().any(|network| network.contains(*ip)),
-        IpAddr::V6(_) => false,
-    };
+/// Connects to the local port `number` of an instance, from the address that fits the caller.
+/// `is_remote` is `true` for a client of another node.
+async fn connect_as(
+    caller: Caller,
+    is_remote: bool,
+    host: &Host,
+    agent: &Name,
+    epoch: Epoch,
+    number: u16,
+) -> Option<TcpStream> {
+    // Through loopback, clients would reach a server in the computer's network that listens only
+    // there, and would get the rights that many servers give to `localhost`.
+    let is_device = host.is_host_network_port(agent, epoch, number)?
+        || (caller == Caller::Device && host.is_bound_on_lan(agent, epoch, number));
 
-    let ip = covey_net::ipv4_addresses()
-        .into_iter()
-        .min_by_key(|ip| !is_in_lan(ip))?;
-    connect_to_any(&[SocketAddr::new(ip, number)]).await
+    // On other systems, containers run in a virtual machine that only loopback leads to.
+    if !is_device || !cfg!(target_os = "linux") {
+        return connect(number).await;
+    }
+
+    match lan_address() {
+        Some(ip) => connect_to_any(&[SocketAddr::new(ip, number)]).await,
+        None if is_remote => None,
+        // Without such an address, no device reaches this node's listeners.
+        None => connect(number).await,
+    }
 }
 
 /// Connects to a port of this node, at 127.0.0.1 or else at `::1`.

@@ -52,6 +52,13 @@ impl Host {
         Some(self.active_agent(name, epoch)?.host_network_ports.contains(&number))
     }
 
+    /// Returns `true` if the engine opens the port `number` of an instance to the LAN.
+    #[must_use]
+    pub fn is_bound_on_lan(&self, name: &Name, epoch: Epoch, number: u16) -> bool {
+        self.active_agent(name, epoch)
+            .is_some_and(|agent| agent.lan_bindings.contains(&number))
+    }
+
     /// Waits until an instance has ended, even if its containers keep running. Cancel safe.
     pub async fn until_ended(&self, name: &Name, epoch: Epoch) {
         if let InstanceLookup::Found(agent) = self.table.find(name, epoch) {

@@ -29,6 +29,8 @@ pub(crate) struct RunningAgent {
     pub(crate) icon: IconCache,
     /// See [`AgentSpec::host_network_numbers`].
     pub(crate) host_network_ports: Box<[u16]>,
+    /// See [`AgentSpec::numbers_bound_on_lan`].
+    pub(crate) lan_bindings: Box<[u16]>,
 }
 
 /// Runtime that handles the calls of an instance.
@@ -65,6 +67,7 @@ impl RunningAgent {
             prober,
             icon: IconCache::default(),
             host_network_ports,
+            lan_bindings: spec.numbers_bound_on_lan().collect(),
         }
     }
 

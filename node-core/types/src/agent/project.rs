@@ -19,6 +19,7 @@ mod mount_place;
 mod named_hosts;
 mod names;
 mod network;
+mod port_scope;
 mod relayed_port;
 mod service;
 mod standalone;
@@ -44,6 +45,7 @@ pub use mount_class::{DataRoot, MountClass, MountReason, MountRecord, SharedFold
 pub use named_hosts::NamedHosts;
 pub use names::AdoptedContainer;
 pub use network::{NetworkEndpoint, NetworkSubnet, ProjectNetwork};
+pub use port_scope::PortScope;
 pub use relayed_port::RelayedPort;
 pub use service::{
     ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceHook,

@@ -37,7 +37,7 @@ export function rollbackSentence(
   if (version.state.kind === "current") {
     return `${name} keeps running as it is, and the failed update is no longer reported.`;
   }
-  const effect = `${name} is updated to the settings of version ${version.number}.`;
+  const effect = `${name} is updated to the settings of version ${version.number}, but ports that you have closed stay closed.`;
   if (!hasData) return effect;
   return latest.state.kind === "updating"
     ? `${effect} Changes that the unfinished update made to its data are undone, and kept as a conflict.`

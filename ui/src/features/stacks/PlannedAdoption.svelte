@@ -9,6 +9,11 @@
 </script>
 
 <div>
+  {#if adoption.new_ports}
+    <ul aria-label="New ports">
+      {#each adoption.new_ports as sentence (sentence)}<li>{sentence}</li>{/each}
+    </ul>
+  {/if}
   {#if adoption.differences.length > 0}
     <h3>The file differs from the containers</h3>
     <ul>

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use covey_types::{
     Name,
-    agent::{AdoptedContainer, AgentSpec, Runtime},
+    agent::{AdoptedContainer, AgentSpec, PortScope, Runtime},
 };
 
 use crate::{ImportOptions, plan_text};
@@ -48,15 +48,55 @@ fn stack_stays_with_the_networks_and_addresses_of_its_computer() {
 }
 
 #[test]
-fn plan_says_that_a_port_of_the_host_network_is_forwarded() {
-    for (entry, is_forwarded) in [("6379:6379", true), ("127.0.0.1:6379:6379", false)] {
-        let text = format!(
-            "name: shop\nservices: {{ db: {{ image: db, network_mode: host, ports: ['{entry}'] }} }}"
-        );
+fn only_ports_that_the_engine_opens_to_the_network_exist_on_every_member() {
+    use PortScope::{Home, Host, Members};
 
-        let plan = plan_text(Path::new("compose.yaml"), text, &ImportOptions::default()).unwrap();
+    for (service, expected) in [
+        ("ports: ['8080:80', '0.0.0.0:5432:5432']", [Members, Members].as_slice()),
+        ("ports: ['127.0.0.1:8080:80', '127.0.0.1:5432:5432', '127.0.0.1::6379']", &[Home; 3]),
+        ("ports: ['8080:80', '127.0.0.1:8081:80']", &[Members, Home]),
+        ("ports: ['80', '5432']", &[Host, Host]),
+        ("network_mode: host, ports: ['8123:8123', '127.0.0.1:6379:6379']", &[Host, Host]),
+        ("ports: ['[::1]:8080:80', '127.0.0.2:81:81', '127.0.0.1:53:53/udp', '54:54/udp']", &[]),
+        ("network_mode: none, ports: ['8080:80']", &[]),
+        ("network_mode: 'container:vpn', ports: ['8080:80']", &[]),
+        ("expose: [80]", &[]),
+    ] {
+        let spec = read(service, "", &ImportOptions::default()).unwrap();
 
-        assert_eq!(format!("{plan:?}").contains("forward port 6379"), is_forwarded, "{plan:?}");
+        let scopes: Vec<_> = spec.ports.iter().map(|port| spec.port_scope(port)).collect();
+
+        assert_eq!(scopes, expected, "{service}");
+    }
+}
+
+#[test]
+fn earlier_version_of_a_stack_reopens_nothing() {
+    let stack = |ports: &str| read(&format!("ports: [{ports}]"), "", &ImportOptions::default());
+
+    for (earlier, later, expected) in [
+        ("'8080:80', '5432:5432'", "'8080:80'", "'8080:80'"),
+        ("'8080:80', '8081:80'", "'8080:80'", "'8080:80'"),
+        ("'8080:80', '53:53/udp'", "'53:53'", ""),
+        ("'8080:80'", "'127.0.0.1:8080:80'", "'127.0.0.1:8080:80'"),
+        ("'8080:80'", "'127.0.0.1:8081:80'", "'127.0.0.1:8080:80'"),
+        ("'5432:5432'", "'10.8.0.1:5432:5432'", "'10.8.0.1:5432:5432'"),
+        ("'10.8.0.1:5432:5432'", "'10.9.0.1:5432:5432'", ""),
+        ("'127.0.0.1:8080:80'", "'8080:80', '22:22'", "'127.0.0.1:8080:80'"),
+        ("'7000-7003:7000-7003'", "'7000-7001:7000-7001'", "'7000-7001:7000-7001'"),
+        ("'5432'", "", ""),
+        // A port that only moves is not closed.
+        ("'8080:80', '5432:5432'", "'8081:80', '5433:5432'", "'8080:80', '5432:5432'"),
+        ("'8080:80'", "'8080:8000'", "'8080:80'"),
+    ] {
+        let [earlier, later, expected] = [earlier, later, expected].map(|it| stack(it).unwrap());
+
+        let spec = earlier.without_reopening(&later);
+
+        assert_eq!(spec.ports, expected.ports);
+        assert_eq!(spec.runtime, expected.runtime);
+        assert_eq!(earlier.without_reopening(&spec), spec, "a rollback after the failure");
+        spec.check().unwrap();
     }
 }
 

@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use covey_types::{
     address::AddressUse,
     agent::{
-        AgentPhase, AgentSpec, Port, PortReach, ServiceNetwork,
+        AgentPhase, AgentSpec, Port, PortReach, PortScope, ServiceNetwork,
         probe::{AnswerKind, ProbeState, ProbeStatus, ProbeTarget, is_web_port},
     },
     ids::NodeId,
@@ -451,6 +451,10 @@ impl ServingAgent<'_> {
         let mut ports = Vec::new();
         for port in self.spec.ports.iter().filter(|port| port.reach == PortReach::Lan) {
             let Some(probe) = self.probe_of(port) else { continue };
+            let is_shared = self.spec.port_scope(port) == PortScope::Members;
+            if !is_shared && self.spec.host_network_number(port).is_none() {
+                continue;
+            }
 
             let fixed = port
                 .published_number()
@@ -460,7 +464,8 @@ impl ServingAgent<'_> {
                 number: fixed.unwrap_or(Port::LAN),
                 is_web: probe.expected > Some(AnswerKind::Listener)
                     || fixed == Some(Port::WEB_HTTPS),
-                is_forwarded: fixed.is_some_and(|number| number >= FIRST_UNPRIVILEGED_PORT),
+                is_forwarded: is_shared
+                    && fixed.is_some_and(|number| number >= FIRST_UNPRIVILEGED_PORT),
                 declared: Some(port),
             });
         }

@@ -12,7 +12,7 @@ use covey_types::{
 };
 
 use super::{TestNode, echo};
-use crate::{node::Command, outbox::CommandError};
+use crate::{node::Command, outbox::CommandError, supervision::Update};
 
 #[test]
 fn tcp_port_keeps_its_chosen_number_and_no_other_agent_gets_it() {
@@ -191,7 +191,61 @@ fn web_port_of_a_remote_stack_is_forwarded_as_tcp_unless_it_serves_models() {
 }
 
 #[test]
-fn port_in_the_network_of_the_computer_is_forwarded_only_by_other_computers() {
+fn loopback_port_of_a_stack_is_forwarded_only_at_its_home_and_to_no_container() {
+    for (is_home, is_remote) in [(true, true), (false, true), (false, false)] {
+        let mut node = TestNode::start();
+        let mut spec = stack("wiki", 101);
+        spec.placement.os.extend(is_remote.then(|| "macos".to_owned()));
+        spec.ports[0].reach = PortReach::Cluster;
+        let Runtime::Project(project) = &mut spec.runtime else {
+            panic!()
+        };
+        project.home = project.home.filter(|_| !is_home).or(Some(node.node.me));
+        let service = project.services.get_mut("web").unwrap();
+        service.bindings[0].address = Some([127, 0, 0, 1].into());
+
+        node.command(start(spec, false));
+
+        assert_eq!(node.listeners.len(), usize::from(is_home));
+        assert!(node.container_listeners.is_empty() && node.entrance.published.is_empty());
+        assert!(
+            node.entrance
+                .stack_ports
+                .values()
+                .flatten()
+                .all(|port| port.is_private)
+        );
+    }
+}
+
+#[test]
+fn failed_update_leaves_closed_what_it_has_closed() {
+    let mut node = TestNode::start();
+    let name = Name::new("photos").unwrap();
+    let open = Port { reach: PortReach::Lan, published: Some(8_080), ..Port::default() };
+    let old_spec = AgentSpec { ports: vec![open], ..server("photos", None) };
+    let closed_spec = AgentSpec { ports: vec![Port::default()], ..old_spec.clone() };
+    let program = Program { command: vec!["broken".to_owned()], ..Program::default() };
+    node.command(start(old_spec.clone(), false));
+    node.report_started("photos");
+
+    // The second update opens the port again, but only for its own program.
+    for spec in [closed_spec.clone(), old_spec] {
+        node.command(start(AgentSpec { runtime: Runtime::Program(program.clone()), ..spec }, true));
+        assert!(node.entrance.web.is_empty());
+        let update = Update::of(&node.node.gossip, &name).unwrap();
+        update.verdict(&name, "it has exited").publish(&mut node.node.out);
+        node.run_for_ms(2_000);
+
+        assert_eq!(**node.node.spec(&name).unwrap(), closed_spec);
+        assert!(node.entrance.web.is_empty() && node.entrance.published.is_empty());
+    }
+    node.sync();
+    assert_eq!(**node.restart().node.spec(&name).unwrap(), closed_spec);
+}
+
+#[test]
+fn port_in_the_network_of_the_computer_is_never_forwarded() {
     for is_remote in [false, true] {
         let mut node = TestNode::start();
         let service = ProjectService {
@@ -211,7 +265,8 @@ fn port_in_the_network_of_the_computer_is_forwarded_only_by_other_computers() {
 
         node.command(start(spec, false));
 
-        assert_eq!(node.entrance.lan_tcp.contains_key(&8_123), is_remote);
+        assert!(node.listeners.is_empty() && node.container_listeners.is_empty());
+        assert!(node.entrance.lan_tcp.is_empty() && node.entrance.web.is_empty());
     }
 }
 

@@ -153,10 +153,10 @@ impl Supervision {
         let keeps_pin = restart.pin == previous.intent.pin;
 
         // If another user submits the same specification, the owner stays as long as it is an
-        // operator and the agent keeps running where it is.
+        // admin and the agent keeps running where it is.
         let keeps_owner = match owner_of(view.gossip, &spec.name) {
             Some(owner) if owner == actor => true,
-            Some(owner) => is_up && keeps_pin && view.roster.role(owner) >= Some(Role::Operator),
+            Some(owner) => is_up && keeps_pin && view.roster.role(owner) == Some(Role::Admin),
             None => false,
         };
         let has_failed_update = update.is_some_and(|update| update.failure().is_some());
@@ -299,7 +299,7 @@ pub(super) fn check_continuity(
         && !update.is_complete()
         && !update.spec.instances().any(|name| update.has_passed(&name))
         && let Some(fallback) = update.fallback()
-        && **fallback.spec == *spec
+        && (**fallback.spec == *spec || fallback.spec.without_reopening(spec) == *spec)
     {
         return Ok(());
     }

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    agent::{AgentSpec, Port, PortProtocol, PortReach, SpecError},
+    agent::{AgentSpec, Port, PortProtocol, PortReach, PortScope, SpecError},
     ids::{Name, NodeId},
 };
 
@@ -47,7 +47,7 @@ pub(super) fn has_further_address(port: &Port) -> bool {
 /// If an update newly opens a port, it stays closed until all instances have been updated. Until
 /// then the previous version answers, and may lack the new version's password or confinement.
 pub(super) fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
-    if port.reach != PortReach::Lan {
+    if port.reach != PortReach::Lan || spec.port_scope(port) != PortScope::Members {
         return false;
     }
 
@@ -56,7 +56,7 @@ pub(super) fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState
         && !update.pending().is_empty()
         && let Some(previous) = update.fallback()
     {
-        let old_ports = &previous.spec.ports;
+        let old_ports = &gossip.shared().as_fallback(previous.spec).ports;
         return old_ports
             .iter()
             .any(|old| old.reach == PortReach::Lan && old.tcp_number() == port.tcp_number());
@@ -129,6 +129,10 @@ impl TcpPorts {
     /// Describes the ports of a stack. Those of models and MCP servers are left out, because only
     /// the gateway protects them from web pages.
     fn stack_ports(&self, spec: &AgentSpec, gossip: &GossipState) -> Vec<StackPort> {
+        // An admin has chosen the port of a site, if the engine does not publish it.
+        let site_port = sites::served_domain(gossip)
+            .and_then(|_| sites::web_port(spec, sites::access_of(&spec.name, gossip).port, gossip));
+
         let mut ports = Vec::new();
         for port in &spec.ports {
             let is_http =
@@ -138,10 +142,14 @@ impl TcpPorts {
             }
 
             let number = forwarded_number(spec, port);
+            let is_site = site_port == Some(port);
             ports.push(StackPort {
                 number,
                 is_http,
-                is_public: is_open_to_lan(spec, port, gossip),
+                is_public: is_open_to_lan(spec, port, gossip)
+                    || (is_site && port.reach == PortReach::Lan),
+                is_private: spec.port_scope(port) != PortScope::Members && !is_site,
+                home: spec.stack_home(),
                 is_forwarded: number.and_then(|number| self.open.get(&number)) == Some(&spec.name),
             });
         }
@@ -193,7 +201,9 @@ impl TcpPorts {
             }
         }
 
-        if let Some(port) = Port::first_http(&spec.ports) {
+        if let Some(port) = Port::first_http(&spec.ports)
+            && spec.is_forwarded_by(port, me)
+        {
             let is_on_lan = is_open_to_lan(spec, port, gossip);
             if is_on_lan {
                 service_port = Some(Port::LAN);
@@ -221,7 +231,7 @@ impl TcpPorts {
 
         // Only one node may announce a name in multicast DNS, so the first replica's node does. A
         // name with a namespace (`team/wiki`) is not a valid host name.
-        if let Some(port) = service_port
+        if let Some(port) = service_port.or_else(|| spec.host_network_numbers().next())
             && nodes.first() == Some(&me)
             && !name.as_str().contains('/')
         {

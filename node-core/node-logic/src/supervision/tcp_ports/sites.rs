@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, net::IpAddr};
 
 use covey_types::{
     address::AddressUse,
-    agent::{AgentSpec, Port, PortProtocol, ServiceNetwork, SpecError},
+    agent::{AgentSpec, Port, PortProtocol, SpecError},
     domain::DomainName,
     ids::Name,
 };
@@ -91,7 +91,7 @@ pub(crate) fn web_port<'a>(
         return Some(*port);
     }
 
-    // A service in the host's network may listen on loopback alone, so it has to be chosen.
+    // A firewall may protect a service in the host's network, so its port has to be chosen.
     ports.retain(|port| is_open_to_lan(spec, port, gossip));
     let http_port = ports.iter().find(|port| port.protocol.is_http());
     http_port
@@ -107,8 +107,7 @@ fn is_application_port(spec: &AgentSpec, port: &Port) -> bool {
 
 fn is_on_host_network(spec: &AgentSpec, port: &Port) -> bool {
     spec.compose_project()
-        .and_then(|project| project.services.get(project.target_of(&port.name)?.0))
-        .is_some_and(|service| service.network == ServiceNetwork::Host)
+        .is_some_and(|project| project.is_on_host_network(port))
 }
 
 /// Returns the `NAME` in `NAME.DOMAIN`; `None` if it is invalid, reserved or taken.

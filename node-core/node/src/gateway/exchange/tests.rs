@@ -15,7 +15,7 @@ use tokio::{
 };
 
 use super::{
-    super::{AgentPort, connections::Instance, keep_alive::STOP_DELAY},
+    super::{AgentPort, Caller, connections::Instance, keep_alive::STOP_DELAY},
     *,
 };
 use crate::observe::traffic::TrafficMeters;
@@ -213,7 +213,8 @@ impl TestProxy {
     }
 
     fn take_idle(&self) -> Option<(HttpConnection, InFlight)> {
-        self.connections.take(&self.instance, AgentPort::Http)
+        self.connections
+            .take(&self.instance, AgentPort::Http, Caller::Program)
     }
 
     async fn count_failed_posts(&self, count: usize) -> usize {
@@ -268,9 +269,13 @@ impl TestProxy {
 
         let (sender, connection) = http1::handshake(TokioIo::new(client)).await?;
         self.tasks.spawn(async move { drop(connection.await) });
-        let connection =
-            self.connections
-                .wrap(self.instance.clone(), AgentPort::Http, sender, Arc::default());
+        let connection = self.connections.wrap(
+            self.instance.clone(),
+            AgentPort::Http,
+            Caller::Program,
+            sender,
+            Arc::default(),
+        );
         Ok((connection, self.connections.begin(&self.instance.name)))
     }
 }

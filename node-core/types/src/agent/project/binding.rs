@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::Project;
-use crate::agent::{AgentSpec, Port, PortReach, Requirement, Runtime, ServiceNetwork};
+use crate::agent::{AgentSpec, Port, PortReach, Requirement, Runtime};
 
 /// Port, or range of ports, that the engine publishes: an entry of `ports` in a compose file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -63,6 +63,16 @@ impl PortBinding {
                 .is_some_and(|first| self.range_from(first).contains(&number))
     }
 
+    /// Returns `true` if the port `target` of the container is among those of the binding.
+    pub(crate) fn leads_to(self, target: u16) -> bool {
+        self.range_from(self.target).contains(&target)
+    }
+
+    /// Returns `true` if the binding is open only to its own computer.
+    pub(crate) fn is_local(self) -> bool {
+        self.address.is_some_and(|ip| ip.is_loopback())
+    }
+
     /// Returns `true` if clients reach the binding at 127.0.0.1, as the gateway does.
     #[must_use]
     pub fn is_on_loopback(self) -> bool {
@@ -79,7 +89,7 @@ impl PortBinding {
         fits(self.target) && self.number.is_none_or(fits) && !takes_reserved_port
     }
 
-    fn range_from(self, first: u16) -> RangeInclusive<u16> {
+    pub(crate) fn range_from(self, first: u16) -> RangeInclusive<u16> {
         first..=first.saturating_add(self.further)
     }
 }
@@ -153,10 +163,7 @@ impl AgentSpec {
     /// the LAN. The service then listens where the engine would for a binding.
     #[must_use]
     pub fn host_network_number(&self, port: &Port) -> Option<u16> {
-        let project = self.compose_project()?;
-        let (service_name, _) = project.target_of(&port.name)?;
-        let is_on_host = project.services.get(service_name)?.network == ServiceNetwork::Host;
-
+        let is_on_host = self.compose_project()?.is_on_host_network(port);
         port.number
             .filter(|_| is_on_host && port.reach == PortReach::Lan && !port.belongs_to_nodes())
     }
