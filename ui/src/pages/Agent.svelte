@@ -83,7 +83,7 @@
     agent !== undefined && !acceptsMessages(agent.runtime) && servesMcp(agent),
   );
   const spec = $derived(specResult?.ok ? specResult.value : undefined);
-  const isRedacted = $derived(spec?.redacted === true);
+  const isRedacted = $derived(agent?.redacted === true);
   const hasState = $derived(spec?.handoff.state ?? false);
   const keepsData = $derived(hasState || Boolean(spec?.data));
   const hasData = $derived(!hasReplicas && keepsData);

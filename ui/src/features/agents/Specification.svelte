@@ -25,7 +25,7 @@
   const container = $derived(standaloneService(runtime));
   const access = $derived(container ? accessOf(container) : []);
   /** A redacted specification keeps fragments for placement, which would read as the whole. */
-  const isRedacted = $derived(spec?.redacted === true);
+  const isRedacted = $derived(agent.redacted === true);
   const variables = $derived(spec && !isRedacted ? draftOf(spec).variables : []);
 </script>
 

@@ -689,6 +689,10 @@ traffic?: AgentTraffic,
  */
 runtime: Runtime, 
 /**
+ * `true` if the command, the variables and the other private parts are left out.
+ */
+redacted?: boolean, 
+/**
  * Ports of the agent. The first HTTP port is reached at `http://NAME.localhost`, with the port
  * number of the panel. A TCP port is reached at `localhost:NUMBER`.
  */
