@@ -136,9 +136,9 @@ fn check_crash_is_reported(observer: &Node, caller: &Node) {
         |agent| agent.last_exit.is_some() && agent.is_running(),
     );
     let exit = agent.last_exit.unwrap();
-    let last_line = "this agent was asked to crash".to_owned();
     assert_eq!(exit.reason, ExitReason::Exited { code: 1 });
-    assert!(exit.tail.contains(&last_line), "{exit:?}");
+    assert!(exit.tail.is_empty(), "{exit:?}");
+    caller.await_log_line("greeter", "this agent was asked to crash");
     assert_eq!(agent.restarts, 1);
 }
 
@@ -148,7 +148,7 @@ fn check_crash_loop_ends_as_failed(node: &Node) {
     assert!(start.stderr.contains("failed") && start.stderr.contains("born to fail"), "{start:?}");
     let agent = find_agent_row(node, "flapper");
     assert_eq!((agent.phase, agent.restarts), (Some(AgentPhase::Failed), 3), "{agent:?}");
-    assert_eq!(agent.last_exit.unwrap().tail, ["born to fail"]);
+    assert_eq!(agent.last_exit.unwrap().tail, [""; 0]);
 
     node.await_problem(ProblemKind::AgentUnhealthy);
     let status_output = node.cli(&["status"]);

@@ -63,6 +63,45 @@ fn receiver_that_was_down_gets_open_problems_and_questions_once() {
     assert_eq!(counts, [0, 1, 1, 0], "{messages:#?}");
 }
 
+#[test]
+fn output_of_a_crash_is_only_in_the_log() {
+    const PASSWORD: &str = "marked-password";
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = cluster.first();
+    let webhook = Webhook::start(&cluster.lan);
+    let target = format!("alerts.notify=http://{}:{}/hook", Lan::address(1), Webhook::PORT);
+    node.configure(&["alerts.after=1s", "alerts.cpu=0", &target]);
+    let variable = format!("PW={PASSWORD}");
+    let start =
+        |name, script| node.cli(&["start", name, "--env", &variable, "--", "sh", "-c", script]);
+    let update = ["agent", "set", "updated", r#"runtime.command=["sh","-c","echo $PW; exit 4"]"#];
+
+    assert_eq!(start("updated", "sleep 600").code, Some(0));
+    let missing = start("missing", "$PW");
+    let crash = start("crash", "echo $PW; exit 3");
+    for output in [missing, crash, node.cli(&update)] {
+        assert!(output.code == Some(1) && output.stderr.contains(PASSWORD), "{output:?}");
+    }
+    let one_word = node.cli(&["start", "typo", "--", &format!("app --password {PASSWORD}")]);
+    assert!(one_word.stderr.contains("there is no app…"), "{one_word:?}");
+
+    webhook.accept_after_next_request();
+    assert_eq!(webhook.await_message("crash keeps crashing")["detail"], "exited with code 3");
+    webhook.await_message("missing cannot start");
+
+    let get = |command, arguments| node.ask(command, &arguments).unwrap().to_string();
+    let mut texts = vec![
+        json!(webhook.messages()).to_string(),
+        get("status.get", json!({})),
+        get("event.query", json!({ "limit": 500 })),
+        node.log(),
+    ];
+    texts.extend(node.agents().iter().map(|agent| format!("{:?}", agent.last_exit)));
+    for text in texts {
+        assert!(!text.contains(PASSWORD), "{text}");
+    }
+}
+
 /// Asks two questions while the webhook is down, and answers the first before it is back.
 fn ask_during_outage(node: &Node, webhook: &Webhook) {
     let answer = |question| node.request(&AnswerQuestion { question, answer: json!(true) });
@@ -92,7 +131,7 @@ fn report_queue(node: &Node, length: u32) {
 
 /// HTTP server that answers 503 at first.
 #[derive(Clone, Default)]
-struct Webhook(Arc<Mutex<WebhookState>>);
+pub(crate) struct Webhook(Arc<Mutex<WebhookState>>);
 
 #[derive(Default)]
 struct WebhookState {
@@ -102,9 +141,9 @@ struct WebhookState {
 }
 
 impl Webhook {
-    const PORT: u16 = 5_001;
+    pub(crate) const PORT: u16 = 5_001;
 
-    fn start(lan: &Lan) -> Self {
+    pub(crate) fn start(lan: &Lan) -> Self {
         let listener = lan.inside(1, || TcpListener::bind((Lan::address(1), Self::PORT)).unwrap());
         let webhook = Self::default();
         let server = webhook.clone();
@@ -117,15 +156,15 @@ impl Webhook {
         webhook
     }
 
-    fn accept_after_next_request(&self) {
+    pub(crate) fn accept_after_next_request(&self) {
         self.0.lock().unwrap().is_recovering = true;
     }
 
-    fn messages(&self) -> Vec<Value> {
+    pub(crate) fn messages(&self) -> Vec<Value> {
         self.0.lock().unwrap().messages.clone()
     }
 
-    fn await_message(&self, text: &str) -> Value {
+    pub(crate) fn await_message(&self, text: &str) -> Value {
         let has_text = |message: &Value| message["text"] == text;
         let messages = await_state(text, || self.messages(), |all| all.iter().any(has_text));
         messages.into_iter().find(has_text).unwrap()

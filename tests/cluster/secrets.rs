@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_cluster::{Cluster, Node, TestAgent};
+use covey_cluster::{Cluster, Node, TestAgent, await_state};
 use serde_json::json;
 
 pub(crate) const VALUE: &str = "correct-horse-battery-staple";
@@ -42,6 +42,50 @@ fn program_has_its_secret_on_every_node_and_the_value_appears_nowhere_else() {
     for output in [set_output, log, events, agents, secrets] {
         assert!(!output.contains(VALUE), "{output}");
     }
+    assert_hidden(&cluster.nodes);
+}
+
+#[test]
+fn secret_of_a_form_comes_and_goes_with_its_agent() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = cluster.first();
+    let run = |command, arguments| node.ask(command, &arguments).unwrap();
+    let names = || {
+        let secrets = run("secret.list", json!({}));
+        let name = |secret: &serde_json::Value| secret["name"].as_str().unwrap().to_owned();
+        secrets.as_array().unwrap().iter().map(name).collect::<Vec<_>>()
+    };
+    let mut spec = json!(reader_spec().into_request().spec);
+    spec["secrets"] = json!(["API_TOKEN", "MINE"]);
+    let start = |secrets| json!({ "spec": spec, "secrets": secrets });
+
+    run("secret.set", json!({ "name": "MINE", "value": "by name" }));
+    run("agent.start", start(json!({ "API_TOKEN": VALUE, "MINE": "from the form" })));
+    node.await_running("reader");
+
+    // The name is taken, the folder is missing, the port is no number, and the version is old.
+    let before = run("secret.list", json!({}));
+    let mut with_data = start(json!({ "API_TOKEN": "other", "NEW": "new" }));
+    node.ask("agent.start", &with_data).unwrap_err();
+    with_data["folder"] = json!("/no/such/folder");
+    node.ask("data.start", &with_data).unwrap_err();
+    for (port, expected) in [("x", None), ("25", Some(99))] {
+        let server = format!("smtp://ann:{VALUE}@127.0.0.1:{port}?from=Covey <ann@example.org>");
+        let changes = json!([{ "key": "alerts.smtp", "value": server }]);
+        let request = json!({ "changes": changes, "expected": expected });
+        let error = node.ask("setting.change", &request).unwrap_err();
+        assert!(!format!("{error:?}").contains(VALUE), "{error:?}");
+    }
+    assert_eq!(run("secret.list", json!({})), before);
+
+    node.configure(&["alerts.smtp=smtp://ann:pw@127.0.0.1?from=Covey <ann@example.org>"]);
+    assert_eq!(names().len(), 3);
+    node.cli_ok(&["setting", "unset", "alerts.smtp"]);
+    node.cli_ok(&["rm", "reader"]);
+    await_state("only the secret that was set by name remains", names, |names| names == &["MINE"]);
+
+    run("agent.undo_remove", json!({ "name": "reader" }));
+    assert_eq!(node.await_answer_that("reader", "digest", |_| true).value, DIGEST);
     assert_hidden(&cluster.nodes);
 }
 

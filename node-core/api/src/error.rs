@@ -315,7 +315,7 @@ impl ErrorCode {
     /// Returns the cause for a field with an invalid value.
     #[must_use]
     pub fn bad_value(field: &str, value: impl Into<String>) -> Self {
-        let value = Excerpt::new(&value.into()).into();
+        let value = Excerpt::new(&covey_types::secret::quotable(&value.into())).into();
         Self::BadValue { field: field.to_owned(), value, limit: None }
     }
 

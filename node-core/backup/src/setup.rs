@@ -376,6 +376,20 @@ async fn working_login(
     .await
 }
 
+/// Refuses a new password that is easy to guess. Anyone with a copy of the backup can try passwords
+/// without a limit.
+fn check_length(password: &SecretValue) -> Result<(), BackupError> {
+    const MIN_CHARS: usize = 12;
+
+    if password.reveal().chars().count() < MIN_CHARS {
+        return Err(BackupError::Refused(format!(
+            "a new backup password needs at least {MIN_CHARS} characters, because it protects all \
+             your data and secrets. Use a few random words, or let Covey generate one at set-up"
+        )));
+    }
+    Ok(())
+}
+
 /// Opens the repository in `storage`, gives it a new password, or creates it. Blocks.
 fn open_or_create(
     storage: Arc<dyn Storage>,
@@ -387,6 +401,13 @@ fn open_or_create(
     let opened = Repository::open(Arc::clone(&storage), password.reveal(), None);
     let repository = match (opened, &former) {
         (Err(RepositoryError::NoRepository), _) if may_create => {
+            // A new target keeps the password that is in use, whatever its length.
+            if former
+                .as_ref()
+                .is_none_or(|former| former.access.password != password)
+            {
+                check_length(&password)?;
+            }
             Repository::create(storage, password.reveal())?
         }
         (Err(error @ RepositoryError::NoRepository), Some(_)) => {
@@ -402,6 +423,7 @@ fn open_or_create(
         (Err(RepositoryError::WrongPassword), Some(OwnBackup { config, access }))
             if !may_create =>
         {
+            check_length(&password)?;
             let repository =
                 Repository::open(storage, access.password.reveal(), Some(&config.repository))?;
             repository.add_password(password.reveal())?;

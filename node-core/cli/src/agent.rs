@@ -26,7 +26,7 @@ mod uptime;
 mod watch;
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     ops::ControlFlow,
     slice,
     time::{Duration, Instant},
@@ -53,7 +53,7 @@ use super::{
     args::{AgentVerb, EverydayVerb, StartArgs},
     away,
     client::{Client, TopicTable},
-    data, find_node, mcp, moves, node,
+    data, find_node, last_output, mcp, moves, node,
     out::{Out, table},
     spec, sync_replication,
     text::{self, NodeNameTable},
@@ -531,7 +531,13 @@ async fn submit(
 ) -> CliResult<()> {
     let replace = Some(args.replaces());
     client
-        .request(&StartAgent { spec, pin, replace, wait_for_quorum_ms: None })
+        .request(&StartAgent {
+            spec,
+            pin,
+            replace,
+            wait_for_quorum_ms: None,
+            secrets: BTreeMap::new(),
+        })
         .await
 }
 
@@ -577,7 +583,7 @@ async fn check_stays_up(client: &Client, initial_view: &AgentView) -> CliResult<
     if let Some(agent) = agents.iter().find(|agent| agent.id == initial_view.id)
         && has_crashed(initial_view, agent)
     {
-        let message = text::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
+        let message = last_output::describe_exit(client, agent, "crashing").await;
         return Err(CliError::Failed(message));
     }
 
@@ -614,11 +620,9 @@ pub(super) async fn wait_for(
             before.is_none_or(|before| before.node != agent.node || before.since != agent.since);
 
         match agent.phase {
-            Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(agent.clone())),
+            Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(Ok(agent.clone()))),
             Some(AgentPhase::Failed | AgentPhase::Finished) if is_new => {
-                let text =
-                    text::describe_exit(name, text::agent_state(agent), agent.last_exit.as_ref());
-                ControlFlow::Break(Err(CliError::Failed(text)))
+                ControlFlow::Break(Ok(Err(agent.clone())))
             }
             None => ControlFlow::Continue(format!(
                 "{name} has no computer yet: {}",
@@ -631,7 +635,13 @@ pub(super) async fn wait_for(
         }
     };
 
-    wait::until(client, out, &Topic::Agents, limit, check).await
+    match wait::until(client, out, &Topic::Agents, limit, check).await? {
+        Ok(agent) => Ok(agent),
+        Err(ended) => {
+            let state = text::agent_state(&ended);
+            Err(CliError::Failed(last_output::describe_exit(client, &ended, state).await))
+        }
+    }
 }
 
 /// Explains the placement of an agent, or of each of its replicas.

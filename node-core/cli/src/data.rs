@@ -210,7 +210,12 @@ pub(super) async fn start(
         return Err(CliError::Usage(text.to_owned()));
     }
 
-    let request = StartWithData { spec, pin, folder: absolute_path(folder)? };
+    let request = StartWithData {
+        spec,
+        pin,
+        folder: absolute_path(folder)?,
+        secrets: std::collections::BTreeMap::new(),
+    };
     client.request_within(&request, MAX_TIMEOUT).await
 }
 

@@ -33,6 +33,7 @@ mod help;
 mod https;
 mod import;
 mod job;
+mod last_output;
 mod management;
 mod mcp;
 mod metric;
@@ -44,6 +45,7 @@ mod out;
 mod package;
 mod pairing;
 mod parent;
+mod private_arguments;
 mod problem;
 mod question;
 mod registry;
@@ -124,7 +126,13 @@ fn parse(arguments: &[OsString]) -> Result<Covey, clap::Error> {
 /// Prints the help, the version or an error in the arguments, and returns the exit code.
 fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     // The reader may have left, as in `covey --help | head`.
-    let _ = error.print();
+    let text = error.to_string();
+    let quotable_text = private_arguments::hide(&text, arguments);
+    if quotable_text == text {
+        let _ = error.print();
+    } else {
+        Out::new(false).note(quotable_text.trim_end());
+    }
 
     // Clap reports `--help` and `--version` as errors too, but prints them to standard output.
     if !error.use_stderr() {
@@ -136,7 +144,7 @@ fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
         .iter()
         .take_while(|word| *word != "--")
         .any(|word| word == "--json");
-    let error = CliError::Usage(error.to_string().trim_start_matches("error: ").to_owned());
+    let error = CliError::Usage(quotable_text.trim_start_matches("error: ").to_owned());
     Out::new(json).json_error(&error);
     error.exit_code()
 }

@@ -20,7 +20,7 @@ use super::{
     CliError, CliResult,
     args::{DrainArgs, MoveArgs},
     client::{self, Client},
-    find_node,
+    find_node, last_output,
     out::Out,
     text, wait,
 };
@@ -273,7 +273,12 @@ async fn poll_until(
         progress.nodes = client.request(&ListNodes {}).await?;
 
         let awaited_condition = match check(&progress) {
-            ControlFlow::Break(result) => return result.map_err(CliError::Failed),
+            ControlFlow::Break(Ok(())) => return Ok(()),
+            ControlFlow::Break(Err(reason)) => {
+                progress.read_last_output(client).await;
+                let explained = check(&progress).break_value().and_then(Result::err);
+                return Err(CliError::Failed(explained.unwrap_or(reason)));
+            }
             ControlFlow::Continue(text) => text,
         };
 
@@ -308,6 +313,17 @@ impl Progress {
         match self.move_failure(agent, target) {
             Some(reason) => ControlFlow::Break(Err(reason)),
             None => ControlFlow::Continue(describe_state(agent)),
+        }
+    }
+
+    /// Adds their last lines of output to the agents that have crashed.
+    async fn read_last_output(&mut self, client: &Client) {
+        for agent in &mut self.agents {
+            if matches!(agent.phase, Some(AgentPhase::Failed | AgentPhase::BackingOff))
+                && let Some(exit) = &mut agent.last_exit
+            {
+                exit.tail = last_output::read(client, &agent.id).await;
+            }
         }
     }
 

@@ -79,7 +79,6 @@ pub(super) fn role(role: Role) -> &'static str {
     match role {
         Role::Observer => "observer",
         Role::Worker => "worker",
-        Role::Operator => "operator",
         Role::Admin => "admin",
     }
 }
@@ -219,7 +218,7 @@ pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentEx
     let Some(exit) = last_exit else { return summary };
 
     let mut text = format!("{summary}: {}", exit.reason);
-    if let Some(line) = exit.error_line() {
+    if let Some(line) = AgentExit::error_line(&exit.tail) {
         text.push_str(&format!(": {line:?}; more: `covey logs {name}`"));
     }
 

@@ -52,7 +52,7 @@ pub use aliases::ModelAliases;
 pub use command::{
     SettingChange, SettingTarget, SettingsCommand, SettingsResponse, SettingsResult,
 };
-pub use credentials::conceal_credentials;
+pub use credentials::{conceal_credentials, credential_secrets};
 pub use error::{SettingProblem, SettingsError};
 pub use kind::{Level, SettingKind, SettingValue};
 pub use layer::{Resolved, SettingSources};

@@ -15,8 +15,6 @@ pub(crate) struct Variables {
     values: BTreeMap<String, String>,
     /// Names that were referenced but have no value.
     unset: BTreeSet<String>,
-    /// Names and values that references have used.
-    used: BTreeSet<(String, String)>,
     /// Names whose values were looked up, by a reference or otherwise.
     read: RefCell<BTreeSet<String>>,
     /// Current nesting of references, as in `${A:-${B}}`.
@@ -57,11 +55,6 @@ impl Variables {
     /// Returns the names that were referenced without a value.
     pub(crate) fn unset(&self) -> impl Iterator<Item = &str> {
         self.unset.iter().map(String::as_str)
-    }
-
-    /// Returns the names and values that references have used.
-    pub(crate) fn used(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.used.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
     /// Returns the variables of an environment file. They are visible to references within that
@@ -105,7 +98,7 @@ impl Variables {
                 rest = after;
             } else if let Some(inner) = after.strip_prefix('{') {
                 let Some(end) = closing_brace(inner) else {
-                    return Err(format!("{text:?} has a `${{` without its `}}`"));
+                    return Err("a `${` has no `}`".to_owned());
                 };
                 let (reference, after) = inner.split_at(end);
                 out.push_str(&self.expand_reference(reference)?);
@@ -138,9 +131,6 @@ impl Variables {
         }
 
         let value = self.get(name).map(str::to_owned);
-        if let Some(value) = &value {
-            self.used.insert((name.to_owned(), value.clone()));
-        }
 
         // With a colon, an empty variable counts as unset.
         let (value, operation) = match operation.strip_prefix(':') {

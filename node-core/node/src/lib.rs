@@ -64,6 +64,7 @@ mod start;
 mod tasks;
 #[cfg(test)]
 mod tests;
+mod unused_secrets;
 pub mod wake_on_lan;
 
 pub use base::{options::StartOptions, views::Views};

@@ -146,7 +146,7 @@ impl Messages {
                 // Without a reply, the span is attributed to the node that should have answered.
                 Err(_) => self.rpc.routes().get(&agent).map_or(self.me, |route| route.node),
             };
-            let error = result.as_ref().err().map(ToString::to_string);
+            let error = result.as_ref().err().map(AgentCallError::public_text);
             self.traces.end(span, name, agent, node, error);
         }
 

@@ -50,7 +50,7 @@ use crate::{
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     schedules, scrape, sessions,
     settings::{self, NodeSettings, SettingsFile},
-    stack_services, tasks,
+    stack_services, tasks, unused_secrets,
     wake_on_lan::WakeOnLan,
 };
 
@@ -316,6 +316,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         paths::start(&base, &rpc, gateway.clone());
     }
     notifications::start(&base, &rpc, &settings, https.devices().clone());
+    unused_secrets::start(&base, settings.clone());
 
     // Features that distribute work and data.
     let messages = Messages::new(&base, rpc.clone(), traces);

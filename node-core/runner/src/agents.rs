@@ -608,7 +608,7 @@ impl Host {
         };
 
         // Run the instance until it exits. `handling` says whether it ended in the middle of a
-        // call, and `tail` holds its last lines of output.
+        // call. The exit reaches every member, so it has no output.
         let mut start_event = StartNotifier::new(&self.inner.events, &name, epoch);
         let exit = match &agent.runtime {
             InstanceRuntime::Builtin(builtin) => {
@@ -654,14 +654,7 @@ impl Host {
                     }
                 };
 
-                // The last lines of a stack are those of the services that stopped last.
-                let is_stack = agent.instance.project().is_some_and(|it| it.statuses().len() > 1);
-                let tail = match agent.instance.failed_service.get() {
-                    _ if !is_stack || reason.is_clean() => log.last_lines(),
-                    Some(service) => log.for_service(service).last_lines(),
-                    None => Vec::new(),
-                };
-                AgentExit { reason, tail, handling }
+                AgentExit { reason, tail: Vec::new(), handling }
             }
             InstanceRuntime::Endpoint(server) => {
                 let log = self.inner.logs.open(&name);

@@ -53,6 +53,7 @@ mod node_api;
 pub mod probe;
 mod process_guard;
 mod process_setup;
+mod program_name;
 mod recent;
 mod requirement_check;
 mod runtime;

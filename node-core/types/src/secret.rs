@@ -100,6 +100,21 @@ impl SecretValue {
 
 checked_text!(SecretName, SecretError);
 
+/// Returns an input as an error may quote it. Of an address, only the scheme remains, because its
+/// login, its path and its query may each be a password, and an invalid one has no certain parts.
+#[must_use]
+pub fn quotable(input: &str) -> String {
+    if let Some((start, _)) = input.split_once("://") {
+        let scheme = start.rsplit(|c: char| !c.is_ascii_alphanumeric()).next();
+        return format!("{}://…", scheme.unwrap_or_default());
+    }
+
+    match input.rsplit_once('@') {
+        Some((login, host)) if login.contains(':') => format!("…@{host}"),
+        _ => input.to_owned(),
+    }
+}
+
 impl fmt::Debug for SecretValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("SecretValue(***)")
@@ -142,6 +157,14 @@ mod tests {
         for name in ["/TOKEN", "db/", "Db/TOKEN", "db/COVEY_TOKEN"] {
             assert_eq!(SecretName::new(name), Err(SecretError::Name), "{name}");
         }
+    }
+
+    #[test]
+    fn addresses_are_quoted_without_credentials() {
+        assert_eq!(quotable("smtps://ann:horse@a.example?from=A <a@b>"), "smtps://…");
+        assert_eq!(quotable("KEY=horse ntfy:https://a.example/horse"), "https://…");
+        assert_eq!(quotable("ann:horse@ghcr.io"), "…@ghcr.io");
+        assert_eq!(quotable("ann@a.example"), "ann@a.example");
     }
 
     #[test]

@@ -117,7 +117,13 @@ impl TestAgent {
     /// Returns the request that starts the agent.
     #[must_use]
     pub fn into_request(self) -> StartAgent {
-        StartAgent { spec: self.spec, pin: self.pin, replace: None, wait_for_quorum_ms: None }
+        StartAgent {
+            spec: self.spec,
+            pin: self.pin,
+            replace: None,
+            wait_for_quorum_ms: None,
+            secrets: std::collections::BTreeMap::new(),
+        }
     }
 }
 

@@ -165,7 +165,13 @@ impl Node {
     #[must_use]
     pub fn agent_log(&self, name: &str, search: &str) -> Vec<LogLine> {
         let search = (!search.is_empty()).then(|| search.to_owned());
-        let request = AgentLogs { name: named(name), lines: Some(PAGE_SIZE), search, before: None };
+        let request = AgentLogs {
+            name: named(name),
+            lines: Some(PAGE_SIZE),
+            search,
+            before: None,
+            last_failure: false,
+        };
         self.await_reply(&request).lines
     }
 

@@ -229,6 +229,11 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
             .iter()
             .map(|(name, _)| SharedKey::Secret(name.clone()))
             .collect(),
+        Command::WithSecrets { secrets, command } => {
+            let mut keys = command.as_deref().map(written_by).unwrap_or_default();
+            keys.extend(secrets.iter().map(|secret| SharedKey::Secret(secret.name.clone())));
+            keys
+        }
         Command::SetSecret { name, .. } | Command::RemoveSecret { name } => {
             vec![SharedKey::Secret(name.clone())]
         }

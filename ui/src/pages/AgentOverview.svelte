@@ -76,7 +76,7 @@
   {/if}
   {#if agent.last_exit !== null && statusOf(agent) !== "stopped"}
     <Section title="Last exit" card>
-      <LastExit exit={agent.last_exit} at={agent.last_exit_at} />
+      <LastExit name={agent.id} exit={agent.last_exit} at={agent.last_exit_at} />
     </Section>
   {/if}
 {/if}

@@ -103,8 +103,7 @@ async fn apply_agent(
     if old.is_none()
         && let Some(adoption) = &planned.adoption
     {
-        set_secrets(control, new_secrets).await?;
-        return stacks::adopt(control, &planned.spec, adoption).await;
+        return stacks::adopt(control, &planned.spec, adoption, &planned.secrets).await;
     }
 
     let old_spec = old.map(|old| &old.spec);
@@ -124,10 +123,7 @@ async fn apply_agent(
                 change_agent(control, planned, old, contents, &new_secrets).await?;
                 restart_on_granted_folders(control, planned).await
             }
-            None => {
-                set_secrets(control, new_secrets.clone()).await?;
-                add_agent(control, planned).await
-            }
+            None => add_agent(control, planned).await,
         }
     };
 
@@ -207,11 +203,8 @@ fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> b
 }
 
 async fn set_secrets(control: &Control, secrets: Vec<ImportedSecret>) -> Result<(), String> {
-    for ImportedSecret { name, value } in secrets {
-        // Without an audience, the secret's readers stay as they are.
-        execute(control, Command::SetSecret { name, value, audience: None }).await?;
-    }
-    Ok(())
+    let secrets = secrets.into_iter().map(|it| (it.name, it.value).into()).collect();
+    execute(control, Command::WithSecrets { secrets, command: None }).await
 }
 
 /// Creates a new agent and, unless it is planned as stopped, waits until it has started.
@@ -219,11 +212,12 @@ async fn add_agent(control: &Control, planned: &ImportedAgent) -> Result<(), Str
     let pin = chosen_computer(control, planned).await?;
     let spec = planned.spec.clone();
     if planned.is_stopped {
-        let command = Command::CreateAgent { spec: Box::new(spec), pin };
+        let secrets = planned.secrets.iter().cloned().map(|it| (it.name, it.value));
+        let command = Command::CreateAgent { spec: Box::new(spec), pin }.with_secrets(secrets);
         return execute(control, command).await;
     }
 
-    step::start_agent(control, spec, pin).await?;
+    step::start_agent(control, spec, pin, planned.secrets.clone()).await?;
     let no_previous_instances: &[AgentView] = &[];
     await_instances(control, planned, no_previous_instances).await
 }
@@ -357,8 +351,12 @@ async fn await_update(control: &Control, name: &Name) -> Result<(), String> {
 
         match versions.into_iter().next().map(|version| version.state) {
             Some(SpecVersionState::Updating { .. }) => {}
-            Some(SpecVersionState::Failed { reason, .. }) => {
-                return Err(format!("Covey keeps the previous version. The new version: {reason}"));
+            Some(SpecVersionState::Failed { instance, reason }) => {
+                let line = step::error_line(control, instance).await;
+                let quote = line.map(|line| format!(": {line}")).unwrap_or_default();
+                return Err(format!(
+                    "Covey keeps the previous version. The new version: {reason}{quote}"
+                ));
             }
             _ => return Ok(()),
         }

@@ -32,6 +32,8 @@ pub(super) async fn backup(person: &Person<'_>) {
     let inside = json!({ "repository": person.control.node().data_dir().join("backup") });
     expect_refusal(person, "backup.setup", json!({ "target": inside }), "Covey's own folder").await;
     expect_refusal(person, "backup.now", json!({}), "backups are off").await;
+    let weak = json!({ "target": { "repository": scratch.path().join("weak") }, "password": "a" });
+    expect_refusal(person, "backup.setup", weak, "at least 12 characters").await;
     leave_unfinished_set_up(person, &target).await;
     let sheet = person.run("backup.setup", json!({ "target": target })).await;
     assert!(sheet["warnings"].to_string().contains("same disk"));
@@ -86,6 +88,7 @@ async fn edit(person: &Person<'_>) {
     person
         .run("backup.edit", json!({ "options": { "time": "04:30" } }))
         .await;
+    expect_refusal(person, "backup.edit", json!({ "password": "a" }), "at least 12").await;
     person
         .run("backup.edit", json!({ "password": "correct horse" }))
         .await;

@@ -138,6 +138,7 @@ impl<'a> MergedLog<'a> {
             lines: Some(PAGE_LINES.into()),
             search: args.search.clone().or_else(|| service_prefix(args)),
             before,
+            last_failure: false,
         };
 
         loop {

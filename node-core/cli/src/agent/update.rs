@@ -22,7 +22,7 @@ use crate::{
     args::{ImagesArgs, SetAgentArgs, StartArgs, UpdateTarget, UpdateVerb},
     away,
     client::{Client, RESPONSE_TIMEOUT},
-    node,
+    last_output, node,
     out::Out,
     sync_replication,
     text::{self, NodeNameTable},
@@ -212,6 +212,7 @@ async fn wait_for_update(
         let pending = match latest(client, name).await?.state {
             SpecVersionState::Updating { pending } => pending,
             SpecVersionState::Failed { instance, reason } => {
+                let reason = last_output::explain(client, &instance, &reason).await;
                 return Err(CliError::Failed(format!(
                     "the update of {instance} failed: {reason}\nCovey is going back to the \
                      previous version; `covey show {instance}` tells you whether that runs"

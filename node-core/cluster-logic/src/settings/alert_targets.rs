@@ -46,12 +46,21 @@ impl AlertTargets {
 }
 
 impl AlertTarget {
-    /// Returns the host or the email address, which contain no credentials.
+    /// Returns the host or the email address, which contain no credentials. The start of the
+    /// secret's random name tells the URLs of one host apart.
     #[must_use]
     pub fn label(&self) -> String {
-        match self {
-            Self::Webhook(url) | Self::Ntfy(url) => host_of(url).to_owned(),
-            Self::Mail(address) => address.clone(),
+        let host = match self {
+            Self::Webhook(url) | Self::Ntfy(url) => host_of(url),
+            Self::Mail(address) => return address.clone(),
+        };
+
+        match self.secret() {
+            Some(secret) => {
+                let id = secret.variable().rsplit('_').next().unwrap_or_default();
+                format!("{host} ({id:.4})")
+            }
+            None => host.to_owned(),
         }
     }
 

@@ -16,8 +16,7 @@ const MAIL_SERVER_KEY: &str = "alerts.smtp";
 /// Returns the value of the setting `key` with a reference in place of each credential.
 ///
 /// `secret_for` is called with each credential, and returns the name of the secret that holds it.
-/// That secret's scope must be `key`. Invalid values, and values without credentials, are returned
-/// unchanged.
+/// That secret's scope must be `key`. Invalid values are returned unchanged.
 ///
 /// # Errors
 ///
@@ -34,15 +33,31 @@ pub fn conceal_credentials<E>(
     }
 
     if key.as_str() == MAIL_SERVER_KEY
-        && let Ok(server) = value.parse::<MailServer>()
-        && let Some(password) = server.password()
-        && server.secret().is_none()
+        && let Ok(server) = MailServer::from_input(value)
     {
+        let Some(password) = server.password().filter(|_| server.secret().is_none()) else {
+            return Ok(server.to_string());
+        };
         let secret = secret_for(password)?;
         return Ok(server.with_password(&format_reference(&secret)).to_string());
     }
 
     Ok(value.to_owned())
+}
+
+/// Returns the secrets to which a value of the setting `key` refers.
+#[must_use]
+pub fn credential_secrets(key: &str, value: &str) -> Vec<SecretName> {
+    match key {
+        TARGETS_KEY => {
+            let targets: AlertTargets = value.parse().unwrap_or_default();
+            targets.as_slice().iter().filter_map(AlertTarget::secret).collect()
+        }
+        MAIL_SERVER_KEY => {
+            Vec::from_iter(value.parse::<MailServer>().ok().and_then(|server| server.secret()))
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Writes `targets` with a reference for each URL that still contains a credential.
@@ -170,6 +185,25 @@ mod tests {
         assert_eq!(stored, expected);
         assert_eq!(credentials, ["https://ann:pw@a.example/topic"]);
         assert!(conceal(TARGETS_KEY, &stored).1.is_empty());
+    }
+
+    #[test]
+    fn sender_may_have_a_name() {
+        let typed = "smtps://ann:pw@a.example?from=Covey <ann@example.org>";
+
+        let (stored, _) = conceal(MAIL_SERVER_KEY, typed);
+
+        assert_eq!(stored, "smtps://ann:${alerts.smtp/A}@a.example?from=ann@example.org");
+        assert_eq!(credential_secrets(MAIL_SERVER_KEY, &stored)[0].as_str(), "alerts.smtp/A");
+    }
+
+    #[test]
+    fn webhooks_of_one_server_have_different_labels() {
+        let target: AlertTarget = "https://a.example/${alerts.notify/CREDENTIAL_1a2b3c4d}"
+            .parse()
+            .unwrap();
+
+        assert_eq!(target.label(), "a.example (1a2b)");
     }
 
     #[test]

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use covey_types::ids::Name;
+use covey_types::{ids::Name, secret::quotable};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::MetricRuleError;
+use super::{MetricRuleError, SettingKind, setting};
 
 /// Error of a settings command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
@@ -101,6 +101,25 @@ pub enum SettingProblem {
     /// Not a list of aliases for models.
     #[error("expected distinct names with their models, like gpt-4o = qwen3; small = gemma3, phi4")]
     NotModelAliases,
+}
+
+impl SettingsError {
+    /// Returns the error for an invalid value, without any password that the value may contain.
+    #[must_use]
+    pub fn invalid(key: &Name, value: &str, problem: SettingProblem) -> Self {
+        let has_credentials = setting(key.as_str()).is_some_and(|setting| {
+            matches!(
+                setting.kind,
+                SettingKind::AlertTargets { .. } | SettingKind::MailServer { .. }
+            )
+        });
+        let value = if has_credentials {
+            "…".to_owned()
+        } else {
+            quotable(value)
+        };
+        Self::Invalid { key: key.clone(), value, problem }
+    }
 }
 
 impl SettingProblem {

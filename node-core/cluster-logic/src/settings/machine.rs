@@ -245,9 +245,9 @@ fn validate_value(
 ) -> Result<String, SettingsError> {
     if value.len() > Settings::MAX_LEN {
         let end = value.floor_char_boundary(Settings::MAX_LEN);
-        let excerpt = value.get(..end).unwrap_or_default().to_owned();
+        let excerpt = value.get(..end).unwrap_or_default();
         let problem = SettingProblem::TooLong { max: Settings::MAX_LEN };
-        return Err(SettingsError::Invalid { key: key.clone(), value: excerpt, problem });
+        return Err(SettingsError::invalid(key, excerpt, problem));
     }
 
     // An unknown key comes from a newer version of Covey. We cannot check its value, but we store
@@ -261,7 +261,7 @@ fn validate_value(
 
     match setting.kind.parse(&value) {
         Ok(parsed) => Ok(parsed.to_string()),
-        Err(problem) => Err(SettingsError::Invalid { key: key.clone(), value, problem }),
+        Err(problem) => Err(SettingsError::invalid(key, &value, problem)),
     }
 }
 
@@ -277,11 +277,9 @@ fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
         return Ok(());
     };
 
-    rules.check_names().map_err(|error| SettingsError::Invalid {
-        key: key.clone(),
-        value: value.clone(),
-        problem: error.into(),
-    })
+    rules
+        .check_names()
+        .map_err(|error| SettingsError::invalid(key, value, error.into()))
 }
 
 /// Returns the differences, ordered by target and key.

@@ -36,6 +36,18 @@ impl MailServer {
     /// No server.
     pub const NONE: Self = Self(String::new());
 
+    /// Parses what a person has typed. The sender may be `Name <ADDRESS>`, of which the address is
+    /// stored: all mails have the name Covey.
+    pub(super) fn from_input(text: &str) -> Result<Self, MailServerError> {
+        if let Some((server, sender)) = text.rsplit_once("?from=")
+            && let Some((_name, rest)) = sender.rsplit_once('<')
+            && let Some(address) = rest.trim_end().strip_suffix('>')
+        {
+            return format!("{server}?from={}", address.trim()).parse();
+        }
+        text.parse()
+    }
+
     /// Returns the parts of the address; `None` without a server.
     #[must_use]
     pub fn url(&self) -> Option<SmtpUrl<'_>> {

@@ -225,6 +225,14 @@ impl StepValue {
 }
 
 impl Workflow {
+    /// Returns the tasks of all steps, including those that undo a step.
+    pub fn planned_tasks(&self) -> impl Iterator<Item = &NewTask> {
+        self.plan
+            .steps
+            .values()
+            .flat_map(|step| std::iter::once(&step.task).chain(&step.undo))
+    }
+
     /// Maximum total size in bytes of the values that a workflow keeps for its later steps. With
     /// the maximum of fifty workflows, these take about as much of a Raft snapshot as open tasks
     /// may.

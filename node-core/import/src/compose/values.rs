@@ -51,7 +51,7 @@ pub(super) fn is_true(value: &Yaml) -> bool {
 /// Returns the words of a command, which is either a list or a line that has to be split.
 pub(super) fn words(value: &Yaml) -> Result<Vec<String>, String> {
     match value.text() {
-        Some(line) => split_command(line).ok_or_else(|| format!("{line:?} has no closing quote")),
+        Some(line) => split_command(line).ok_or_else(|| "a quote is not closed".to_owned()),
         None => texts(value),
     }
 }

@@ -66,10 +66,11 @@ impl Command {
             | Self::Drain { .. }
             | Self::Problem { .. }
             | Self::SetSecret { .. }
+            | Self::WithSecrets { .. }
             | Self::ShareSecret { .. }
             | Self::RemoveSecret { .. }
             | Self::Freeze { .. }
-            | Self::Rebalance(_) => RequiredRole::Role(Role::Operator),
+            | Self::Rebalance(_) => RequiredRole::Role(Role::Admin),
             Self::Register { .. }
             | Self::Deregister { .. }
             | Self::Report { .. }
@@ -373,6 +374,15 @@ impl Node {
 
             Command::SetSecret { name, value, audience } => {
                 self.set_secret(actor, name, value, audience)?;
+            }
+            Command::WithSecrets { secrets, command } => {
+                return self.with_secrets(actor, secrets, |node| match command {
+                    Some(command) => {
+                        node.authorise(actor, &command)?;
+                        node.execute(now, ticket, actor, *command)
+                    }
+                    None => Ok(Some(CommandOutcome::Done)),
+                });
             }
             Command::ShareSecret { name, audience } => {
                 secrets::share(actor, name, audience, local_view!(self), &mut self.out)?;

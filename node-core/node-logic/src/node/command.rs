@@ -31,6 +31,7 @@ use crate::{
     node::{BackupCommand, DeviceCommand, DomainCommand, ModelKeyCommand},
     problems::{ProblemCommand, ProblemKey},
     records::{InviteKey, ServiceAccess, TlsAuthority},
+    secrets::AutomaticSecret,
     supervision::DetachReason,
 };
 
@@ -74,8 +75,6 @@ pub enum Command {
     UpdateAgent { spec: Box<AgentSpec> },
     /// Sets secrets of an agent, and updates it to `spec` if there is one. A running agent is
     /// always restarted, so that no instance keeps using the old values.
-    ///
-    /// This is not atomic: if the command fails, some of the secrets may have been set.
     UpdateAgentWithSecrets {
         name: Name,
         spec: Option<Box<AgentSpec>>,
@@ -216,6 +215,9 @@ pub enum Command {
     },
     /// Sets or changes a secret of agents; without `audience`, its readers stay as they are.
     SetSecret { name: SecretName, value: SecretValue, audience: Option<Audience> },
+    /// Sets secrets that Covey removes after their last user, and executes the `command` that uses
+    /// them. A refusal changes nothing.
+    WithSecrets { secrets: Vec<AutomaticSecret>, command: Option<Box<Command>> },
     /// Chooses the readers of a secret.
     ShareSecret { name: SecretName, audience: Audience },
     /// Removes a secret.
@@ -243,4 +245,16 @@ pub enum Command {
     Domain(Box<DomainCommand>),
     /// Pairs a device for the cluster's domain, or revokes it.
     Device(DeviceCommand),
+}
+
+impl Command {
+    /// Returns this command together with the secrets that it needs, if there are any.
+    #[must_use]
+    pub fn with_secrets(self, secrets: impl IntoIterator<Item: Into<AutomaticSecret>>) -> Self {
+        let secrets: Vec<_> = secrets.into_iter().map(Into::into).collect();
+        if secrets.is_empty() {
+            return self;
+        }
+        Self::WithSecrets { secrets, command: Some(Box::new(self)) }
+    }
 }

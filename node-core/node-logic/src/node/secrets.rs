@@ -10,6 +10,7 @@ use covey_types::{
     agent::{AgentSpec, ProjectDocument},
     alert::Subject,
     audience::Audience,
+    certificate::Role,
     hlc::Stamp,
     ids::{Name, NodeId},
     secret::{SecretName, SecretValue},
@@ -21,7 +22,9 @@ use crate::{
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{SharedKey, SharedValue},
-    secrets::{self, Envelope, MissingSecret, SecretValues, SecretView},
+    secrets::{
+        self, AutomaticSecret, Envelope, MissingSecret, SecretUse, SecretValues, SecretView,
+    },
     supervision::{AgentOrder, Supervision, needs_restart, stored_agent},
 };
 
@@ -30,6 +33,7 @@ pub(super) struct OwnSecret {
     pub(super) name: SecretName,
     value: SecretValue,
     audience: Audience,
+    is_automatic: bool,
 }
 
 impl Node {
@@ -96,7 +100,103 @@ impl Node {
         audience: Option<Audience>,
     ) -> Result<(), CommandError> {
         let values = SecretValues::after(self.secret_values(&name), value);
-        secrets::set(actor, name, values, audience, local_view!(self), &mut self.out)
+        let is_automatic = false;
+        secrets::set(actor, name, values, audience, is_automatic, local_view!(self), &mut self.out)
+    }
+
+    /// Runs `action`, and then sets the secrets that come with it. If the action or one of the
+    /// secrets is refused, nothing changes. No instance starts in between, because both are part of
+    /// one step.
+    pub(super) fn with_secrets<T>(
+        &mut self,
+        actor: NodeId,
+        values: Vec<AutomaticSecret>,
+        action: impl FnOnce(&mut Self) -> Result<T, CommandError>,
+    ) -> Result<T, CommandError> {
+        secrets::check_settable(values.iter().map(|it| &it.name), self.local_view())?;
+        let mut unused = self.automatic_secrets();
+        unused.retain(|secret| !secret.is_used);
+
+        let outcome = action(self)?;
+
+        for AutomaticSecret { name, value, audience } in values {
+            // An unused secret is written even with the same value, because its owner may be about
+            // to remove it.
+            let old = self.secret_values(&name);
+            let is_same = old.as_ref().is_some_and(|old| old.present == value);
+            if is_same && !unused.iter().any(|secret| secret.name == name) {
+                continue;
+            }
+
+            let is_automatic = self.is_automatic(&name).unwrap_or(true);
+            let values = SecretValues::after(old, value);
+            let view = local_view!(self);
+            secrets::set(actor, name, values, audience, is_automatic, view, &mut self.out)?;
+        }
+        Ok(outcome)
+    }
+
+    /// Returns `true` if Covey has made the secret; `None` if it does not exist.
+    fn is_automatic(&self, name: &SecretName) -> Option<bool> {
+        let secret = self.local_view().secret_rights().secret(name)?;
+        Some(secrets::is_automatic(name, secret))
+    }
+
+    /// Returns the secrets that Covey has made.
+    #[must_use]
+    pub fn automatic_secrets(&self) -> Vec<SecretUse> {
+        let specs: Vec<_> = self.specs().flat_map(|spec| self.kept_specs(&spec.name)).collect();
+        secrets::uses(specs.iter().map(Arc::as_ref), self.local_view())
+    }
+
+    /// Returns the secrets that Covey has made for `spec`, as far as this node can read them.
+    #[must_use]
+    pub fn automatic_secrets_of(&self, spec: &AgentSpec) -> Vec<AutomaticSecret> {
+        let rights = self.local_view().secret_rights();
+        let parts = spec.document().into_iter().flat_map(|document| &document.parts);
+
+        let mut copies = Vec::new();
+        for name in spec.secrets.iter().chain(parts) {
+            if self.is_automatic(name) == Some(true)
+                && let Some(values) = self.secret_values(name)
+                && let Some((_, audience)) = rights.audience(name)
+            {
+                let audience = Some(audience.clone());
+                copies.push(AutomaticSecret {
+                    name: name.clone(),
+                    value: values.present,
+                    audience,
+                });
+            }
+        }
+        copies
+    }
+
+    /// Returns those of `copies` that no longer exist, without readers that have left since.
+    #[must_use]
+    pub fn missing_secrets(&self, mut copies: Vec<AutomaticSecret>) -> Vec<AutomaticSecret> {
+        copies.retain(|copy| self.is_automatic(&copy.name).is_none());
+        for copy in &mut copies {
+            if let Some(Audience::Only(readers)) = &mut copy.audience {
+                readers.retain(|reader| self.roster.role(*reader) > Some(Role::Observer));
+            }
+        }
+        copies
+    }
+
+    /// Returns the members that may give a secret a new user; `None` while one of them is offline,
+    /// or while this node catches up.
+    #[must_use]
+    pub fn present_secret_users(&self) -> Option<Vec<NodeId>> {
+        let admins: Vec<NodeId> = self
+            .roster
+            .iter()
+            .filter_map(|(node, role)| (role == Role::Admin).then_some(node))
+            .collect();
+        let are_present = admins
+            .iter()
+            .all(|node| *node == self.me || self.membership.is_present(*node));
+        (are_present && self.has_caught_up()).then_some(admins)
     }
 
     /// Decrypts an envelope; `None` if it was sealed for another node or another `context`.
@@ -118,14 +218,11 @@ impl Node {
         };
         let keeps_instances = spec.as_ref().is_none_or(|spec| !needs_restart(current_spec, spec));
 
-        for (secret, value) in values {
-            let keep_audience = None;
-            self.set_secret(actor, secret, value, keep_audience)?;
-        }
-        if let Some(spec) = spec {
-            let order = AgentOrder::update(*spec, &self.gossip)?;
-            self.start_agent(actor, order)?;
-        }
+        let values = values.into_iter().map(AutomaticSecret::from).collect();
+        self.with_secrets(actor, values, |node| match spec {
+            Some(spec) => node.start_agent(actor, AgentOrder::update(*spec, &node.gossip)?),
+            None => Ok(()),
+        })?;
 
         // An instance gets its secrets at its start, so it needs a restart if the update does not
         // replace it anyway.
@@ -177,7 +274,8 @@ impl Node {
             if owner == self.me
                 && let Some(value) = secrets::open(&name, &self.key, &self.gossip)
             {
-                own_secrets.push(OwnSecret { name, value, audience });
+                let is_automatic = self.is_automatic(&name) == Some(true);
+                own_secrets.push(OwnSecret { name, value, audience, is_automatic });
             }
         }
         own_secrets
@@ -188,11 +286,19 @@ impl Node {
     pub(super) fn import_secrets(&mut self, now: Now, imported: &[OwnSecret]) {
         let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
 
-        for OwnSecret { name, value, audience } in imported {
+        for OwnSecret { name, value, audience, is_automatic } in imported {
             let readers = std::iter::once(self.me);
             let previous_values = None;
             let values = SecretValues::after(previous_values, value.clone());
-            let sealed = secrets::seal(self.me, now.wall, name, &values, readers, &mut self.out);
+            let sealed = secrets::seal(
+                self.me,
+                now.wall,
+                name,
+                &values,
+                *is_automatic,
+                readers,
+                &mut self.out,
+            );
 
             let readers_key = SharedKey::SecretReaders(name.clone(), self.me);
             let readers_value = SharedValue::SecretReaders(Arc::new(audience.clone()));

@@ -15,6 +15,10 @@ pub struct SealedSecret {
     pub version: u64,
     /// Ciphertext and tag.
     pub sealed: Vec<u8>,
+    /// `true` if Covey made the secret for something, and removes it after its last user.
+    // The last field can be left out on the wire, so stored secrets keep their bytes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_automatic: bool,
 }
 
 /// Key that decrypts the value of a secret, encrypted for one member.

@@ -1,11 +1,7 @@
 //! Commands of users: set, share and remove secrets.
 //!
-//! Each command checks the rights of the `actor`, the node whose user gave it, and then writes
-//! shared values. The *audience* of a secret is the list of members that may read it.
-//!
-//! Any operator can overwrite a secret and thus become its owner, but it cannot delete the former
-//! owner's audience. If such a leftover list restricts the readers, the secret is *disputed*. The
-//! next value must not simply go to whoever the new owner has chosen.
+//! Only admins give these commands; the `actor` is the node whose user did. The *audience* of a
+//! secret is the list of members that may read it.
 //!
 //! Covey also stores compose files as secrets, split into *parts*. Users don't manage these, so
 //! they cause no events.
@@ -36,37 +32,38 @@ pub const MAX_SECRETS: usize = 5_000;
 /// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
 /// existing one keeps its readers.
 ///
-/// `actor` becomes the owner if the secret is new or disputed, or if its owner is no longer an
-/// operator. Without `audience`, a disputed secret gets only the readers that all its lists permit.
+/// `actor` becomes the owner if the secret is new, or if its owner is no longer an admin.
 ///
 /// # Errors
 ///
 /// Returns [`CommandError::TooManySecrets`] for another secret beyond [`MAX_SECRETS`], and the
-/// errors of [`share`] about the actor and the audience.
+/// errors of [`share`] about the audience.
 pub fn set(
     actor: NodeId,
     name: SecretName,
     mut values: SecretValues,
     audience: Option<Audience>,
+    is_automatic: bool,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
     let rights = view.secret_rights();
-    let common_readers = readers_if_disputed(actor, &name, view);
     let exists = rights.secret(&name).is_some();
 
     let owner = if exists {
-        let owner = checked_owner(actor, &name, view)?;
-        let is_operator = view.roster.role(owner) >= Some(Role::Operator);
-        let is_disputed = common_readers.is_some();
-        if is_operator && !is_disputed { owner } else { actor }
+        let owner = owner_of(&name, view)?;
+        if view.roster.role(owner) == Some(Role::Admin) {
+            owner
+        } else {
+            actor
+        }
     } else {
-        check_room_for(&name, view)?;
+        check_room_for(&name, 1, view)?;
         actor
     };
 
     let stored_audience = rights.audience(&name);
-    let audience = match (audience.or(common_readers), stored_audience) {
+    let audience = match (audience, stored_audience) {
         (Some(audience), _) => checked_audience(audience, view)?,
         (None, Some((_, audience))) => audience.clone(),
         // The owner's audience has not reached this node yet. It may be narrower than the default,
@@ -80,14 +77,9 @@ pub fn set(
         write_audience(&name, owner, audience.clone(), out);
     }
 
-    // An admin settles a dispute, by deleting all audiences but the owner's.
-    if view.roster.role(actor) == Some(Role::Admin) {
-        for (author, _) in reader_lists(&name, view.gossip) {
-            if author != owner {
-                let key = SharedKey::SecretReaders(name.clone(), author);
-                out.write_shared(key, SharedValue::Deleted);
-            }
-        }
+    // The list of a former owner would apply again if that node got the secret back.
+    for (author, _) in reader_lists(&name, view.gossip).filter(|(author, _)| *author != owner) {
+        out.write_shared(SharedKey::SecretReaders(name.clone(), author), SharedValue::Deleted);
     }
 
     // The previous value is encrypted together with the new one. Drop it if that would reveal it to
@@ -97,7 +89,8 @@ pub fn set(
     }
 
     let new_readers = readers(owner, &audience, view);
-    for (key, value) in seal(owner, view.now.wall, &name, &values, new_readers, out) {
+    let at = view.now.wall;
+    for (key, value) in seal(owner, at, &name, &values, is_automatic, new_readers, out) {
         out.write_shared(key, value);
     }
 
@@ -107,13 +100,33 @@ pub fn set(
     Ok(())
 }
 
+/// Checks that [`set`] would accept each of `names` without an audience, so that a command can set
+/// all of them or none.
+///
+/// # Errors
+///
+/// Returns [`CommandError::TooManySecrets`] if the new ones exceed [`MAX_SECRETS`].
+pub fn check_settable<'a>(
+    names: impl Iterator<Item = &'a SecretName>,
+    view: LocalView<'_>,
+) -> Result<(), CommandError> {
+    let mut new_count = 0;
+    for name in names {
+        if view.secret_rights().secret(name).is_none() {
+            new_count += 1;
+            check_room_for(name, new_count, view)?;
+        }
+    }
+
+    Ok(())
+}
+
 /// Chooses the readers of a secret.
 ///
 /// # Errors
 ///
-/// Returns [`CommandError::NoSecret`] if the secret is unknown, [`CommandError::Forbidden`] unless
-/// `actor` is its owner or an admin, [`CommandError::NoNode`] for a reader that is no member, and
-/// [`CommandError::Invalid`] for an observer.
+/// Returns [`CommandError::NoSecret`] if the secret is unknown, [`CommandError::NoNode`] for a
+/// reader that is no member, and [`CommandError::Invalid`] for an observer.
 pub fn share(
     actor: NodeId,
     name: SecretName,
@@ -121,7 +134,7 @@ pub fn share(
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
-    let owner = checked_owner(actor, &name, view)?;
+    let owner = owner_of(&name, view)?;
     let audience = checked_audience(audience, view)?;
     write_audience(&name, owner, audience, out);
 
@@ -135,15 +148,14 @@ pub fn share(
 ///
 /// # Errors
 ///
-/// Returns [`CommandError::NoSecret`] if the secret is unknown, and [`CommandError::Forbidden`]
-/// unless `actor` is its owner or an admin.
+/// Returns [`CommandError::NoSecret`] if the secret is unknown.
 pub fn remove(
     actor: NodeId,
     name: SecretName,
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
-    let owner = checked_owner(actor, &name, view)?;
+    let owner = owner_of(&name, view)?;
 
     for (reader, _) in wrapped_keys(&name, view.gossip) {
         out.write_shared(SharedKey::WrappedKey(name.clone(), reader), SharedValue::Deleted);
@@ -157,53 +169,27 @@ pub fn remove(
     Ok(())
 }
 
-/// Checks that a new secret `name` stays within [`MAX_SECRETS`].
-fn check_room_for(name: &SecretName, view: LocalView<'_>) -> Result<(), CommandError> {
+/// Checks that `count` new secrets like `name` stay within [`MAX_SECRETS`].
+fn check_room_for(
+    name: &SecretName,
+    count: usize,
+    view: LocalView<'_>,
+) -> Result<(), CommandError> {
     let is_part = ProjectDocument::is_part(name);
     let same_kind =
         secrets(view.gossip).filter(|(other, _)| ProjectDocument::is_part(other) == is_part);
-    if same_kind.count() >= MAX_SECRETS {
+    if same_kind.count() + count > MAX_SECRETS {
         return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
     }
 
     Ok(())
 }
 
-/// Returns the members that every list of readers includes, if the secret is disputed. Returns
-/// `None` if it is not, or if `actor` is the owner.
-fn readers_if_disputed(actor: NodeId, name: &SecretName, view: LocalView<'_>) -> Option<Audience> {
-    let owner = view.secret_rights().secret(name).map(|secret| secret.owner);
-    if owner == Some(actor) {
-        return None;
-    }
-
-    let is_disputed = reader_lists(name, view.gossip)
-        .any(|(author, list)| Some(author) != owner && *list != Audience::Operators);
-    if !is_disputed {
-        return None;
-    }
-
-    let common_readers = view.roster.iter().filter(|(node, role)| {
-        reader_lists(name, view.gossip)
-            .all(|(author, list)| list.includes(author, *node, Some(*role)))
-    });
-    Some(Audience::Only(common_readers.map(|(node, _)| node).collect()))
-}
-
-/// Returns the owner of a secret that `actor` may change.
-fn checked_owner(
-    actor: NodeId,
-    name: &SecretName,
-    view: LocalView<'_>,
-) -> Result<NodeId, CommandError> {
-    let Some(secret) = view.secret_rights().secret(name) else {
-        return Err(CommandError::NoSecret { name: name.clone() });
-    };
-    if actor != secret.owner && view.roster.role(actor) != Some(Role::Admin) {
-        return Err(CommandError::Forbidden { required_role: Role::Admin });
-    }
-
-    Ok(secret.owner)
+fn owner_of(name: &SecretName, view: LocalView<'_>) -> Result<NodeId, CommandError> {
+    let secret = view.secret_rights().secret(name);
+    secret
+        .map(|secret| secret.owner)
+        .ok_or_else(|| CommandError::NoSecret { name: name.clone() })
 }
 
 /// Returns `audience` if each of its nodes can be a reader.
@@ -235,6 +221,7 @@ pub fn seal(
     at: Wall,
     name: &SecretName,
     values: &SecretValues,
+    is_automatic: bool,
     readers: impl Iterator<Item = NodeId>,
     out: &mut Outbox,
 ) -> Vec<(SharedKey, SharedValue)> {
@@ -243,7 +230,7 @@ pub fn seal(
     let version = u64::from_be_bytes(out.seed().first_chunk().copied().unwrap_or_default());
     let label = cipher::label(name, owner, version);
     let sealed = cipher::encrypt(key, &label, &values.encode());
-    let secret = Arc::new(SealedSecret { owner, at, version, sealed });
+    let secret = Arc::new(SealedSecret { owner, at, version, sealed, is_automatic });
 
     let mut writes =
         vec![(SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::clone(&secret)))];

@@ -156,8 +156,7 @@ impl StartOptions {
             Err(source) => return Err(OptionsError::Read { path, source }),
         };
 
-        let to_parse_error =
-            |source| OptionsError::Parse { path: path.clone(), source: Box::new(source) };
+        let to_parse_error = |source| OptionsError::parse(path.clone(), &text, source);
         let mut table: toml::Table = text.parse().map_err(to_parse_error)?;
         let unusable = Self::take_unusable(&mut table);
         let has_lobby_port = table.contains_key("lobby_port");
@@ -296,9 +295,23 @@ pub enum OptionsError {
     /// Correct the permissions of the file, or repair the disk.
     #[error("{} cannot be read", path.display())]
     Read { path: PathBuf, source: io::Error },
-    /// Correct the line of the file that `source` names.
-    #[error("{} is not valid", path.display())]
-    Parse { path: PathBuf, source: Box<toml::de::Error> },
+    /// Correct the line of the file.
+    #[error(
+        "{} is not valid{}",
+        path.display(),
+        line.map(|line| format!(" at line {line}")).unwrap_or_default()
+    )]
+    Parse { path: PathBuf, line: Option<usize>, source: Box<toml::de::Error> },
+}
+
+impl OptionsError {
+    /// Returns the error for an invalid `text`. It quotes no line, which may hold a join key.
+    fn parse(path: PathBuf, text: &str, mut source: toml::de::Error) -> Self {
+        let before = source.span().and_then(|span| text.get(..span.start));
+        let line = before.map(|before| before.matches('\n').count() + 1);
+        source.set_input(None);
+        Self::Parse { path, line, source: Box::new(source) }
+    }
 }
 
 /// Validates the name of a node.

@@ -4,7 +4,7 @@
 //! which the table in `commands` names. A handler that changes something first makes the checks
 //! that need I/O, and then passes a `Command` to the node's state machine.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_node_logic::{
     Command,
@@ -17,6 +17,7 @@ use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass, Placement},
     certificate::Role,
+    secret::{SecretName, SecretValue},
 };
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
@@ -26,6 +27,7 @@ use ts_rs::TS;
 use super::{
     ApiError, ApiResult, Control, ErrorCode, agent_sources,
     dispatch::{up_to, wait_time},
+    last_output,
     market::{check_unreserved, close_account},
     removal,
     requests::requests_with,
@@ -53,6 +55,11 @@ pub struct StartAgent {
     /// Time to wait for a quorum if the agent is exclusive and no majority of the voters is
     /// reachable, in milliseconds: default 0, at most 600,000.
     pub wait_for_quorum_ms: Option<u64>,
+    /// Values for the secrets of the agent, which are set only if the start is accepted. Covey
+    /// removes a secret that is created this way once nothing uses it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(optional, type = "Record<string, string>")]
+    pub secrets: BTreeMap<SecretName, SecretValue>,
 }
 
 impl StartAgent {
@@ -139,11 +146,22 @@ pub struct AgentLogs {
     pub search: Option<String>,
     /// Only lines before this position are returned; default: the end of the log.
     pub before: Option<LogPosition>,
+    /// `true` picks from those lines what the program wrote last before its latest failure; default
+    /// `false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub last_failure: bool,
 }
 
 impl AgentLogs {
     /// Default number of lines: a few screens.
     pub const DEFAULT_LINES: u32 = 200;
+
+    /// Returns the request for the output before the latest failure of an agent.
+    #[must_use]
+    pub fn of_last_failure(name: Name) -> Self {
+        Self { name, lines: None, search: None, before: None, last_failure: true }
+    }
 }
 
 /// Log lines of an agent, oldest first.
@@ -155,7 +173,7 @@ pub struct LogPage {
 }
 
 pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<()> {
-    let StartAgent { spec, pin, replace, wait_for_quorum_ms } = request;
+    let StartAgent { spec, pin, replace, wait_for_quorum_ms, secrets } = request;
     spec.check()?;
 
     let replace = replace.unwrap_or(false);
@@ -167,7 +185,8 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     check_unreserved(control, &spec.name, pin, &spec.placement).await?;
     if replace {
         check_mounts(control, &spec).await?;
-        let query = PreflightQuery::of_draft(&spec, StartOccasion::Update);
+        let query = PreflightQuery::of_draft(&spec, StartOccasion::Update)
+            .with_own_secrets(!secrets.is_empty());
         control.node.check_start(query, pin).await?;
     }
 
@@ -175,7 +194,7 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     control.node.parts.content.sync_program(&spec).await?;
 
     let class = spec.class;
-    let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
+    let command = Command::StartAgent { spec: Box::new(spec), pin, replace }.with_secrets(secrets);
     loop {
         let Err(error) = try_start(control, class, command.clone()).await else {
             return Ok(());
@@ -319,18 +338,23 @@ pub(super) async fn check_move(
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {
-    let AgentLogs { name, lines, search, before } = request;
+    let AgentLogs { name, lines, search, before, last_failure } = request;
     let count = up_to("lines", lines.unwrap_or(AgentLogs::DEFAULT_LINES), MAX_LOG_LINES)?;
     let filter = LogFilter { search, before };
 
     let (lines, silent) = control.node.logs(&name, count, &filter).await.map_err(log_error)?;
+    let lines = if last_failure {
+        last_output::select(&lines)
+    } else {
+        lines
+    };
     Ok(LogPage { lines, silent })
 }
 
 /// Converts the error of reading a log. A refusal here means that the reader's role is too low.
 pub(super) fn log_error(error: AgentCallError) -> ApiError {
     if error == AgentCallError::Refused {
-        ErrorCode::Forbidden { required_role: Role::Operator }.into()
+        ErrorCode::Forbidden { required_role: Role::Admin }.into()
     } else {
         error.into()
     }
@@ -353,6 +377,7 @@ pub(super) async fn spec(control: &Control, request: GetAgentSpec) -> ApiResult<
     let agent = name.clone();
 
     match control.node.read(move |node| node.spec(&agent).cloned()).await? {
+        Some(spec) if control.caller.is_restricted_device() => Ok(spec.to_redacted()),
         Some(spec) => Ok(Arc::unwrap_or_clone(spec)),
         None => Err(ErrorCode::UnknownAgent { name }.into()),
     }

@@ -14,9 +14,15 @@ mod disk;
 mod folder;
 mod state;
 
+use std::collections::BTreeMap;
+
 use covey_node_logic::Command;
 pub use covey_node_logic::data_folders::UnattendedTarget;
-use covey_types::{Name, NodeId, agent::AgentSpec};
+use covey_types::{
+    Name, NodeId,
+    agent::AgentSpec,
+    secret::{SecretName, SecretValue},
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -166,6 +172,11 @@ pub struct StartWithData {
     pub pin: Option<NodeId>,
     /// Folder of this computer: an absolute path, or a path that begins with `~`.
     pub folder: String,
+    /// Values for the secrets of the agent, which are set only if the start is accepted. Covey
+    /// removes a secret that is created this way once nothing uses it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(optional, type = "Record<string, string>")]
+    pub secrets: BTreeMap<SecretName, SecretValue>,
 }
 
 pub(super) async fn list(control: &Control, _: ListData) -> ApiResult<Vec<DataHistory>> {
@@ -259,8 +270,8 @@ pub(super) async fn restore(control: &Control, request: RestoreData) -> ApiResul
 }
 
 pub(super) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {
-    let StartWithData { spec, pin, folder } = request;
-    Ok(replace::start(&control.node, &control.data, spec, pin, &folder).await?)
+    let StartWithData { spec, pin, folder, secrets } = request;
+    Ok(replace::start(&control.node, &control.data, spec, pin, &folder, secrets).await?)
 }
 
 /// Validates the argument `limit`, and fills in its default.

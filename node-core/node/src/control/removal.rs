@@ -4,6 +4,8 @@
 //! a person gave the command records the specification and the id of the data set in its own folder.
 //! An undo creates the agent with that data set, so it continues the same lineage: with its history,
 //! its conflicts, and its wait for an absent primary. A record that is lost or damaged counts as none.
+//!
+//! The secrets that Covey has made for the agent go with it, so the record has encrypted copies.
 
 use std::{
     collections::BTreeSet,
@@ -12,8 +14,12 @@ use std::{
     sync::Arc,
 };
 
-use covey_node_logic::{Command, Node, procedures::restore::KnownData};
-use covey_os::task::spawn_blocking;
+use covey_node_logic::{
+    Command, Node,
+    procedures::restore::KnownData,
+    secrets::{AutomaticSecret, Envelope},
+};
+use covey_os::{entropy, task::spawn_blocking};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, DataSetId},
@@ -48,14 +54,18 @@ struct RemovalRecord {
     stopped_services: BTreeSet<String>,
     /// Instances that had data, and must not come back empty.
     with_data: Vec<Name>,
+    /// JSON list of the agent's [`AutomaticSecret`]s, encrypted for this node.
+    #[serde(default)]
+    secrets: Option<Envelope>,
 }
 
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
     let name = request.name.clone();
     let path = record_path(control, &name);
+    let entropy = entropy::bytes().ok().zip(entropy::bytes().ok()).map(Into::into);
     let record = control
         .node
-        .read(move |node| RemovalRecord::read(node, &name))
+        .read(move |node| RemovalRecord::read(node, &name, entropy))
         .await?;
 
     agent::remove(control, request).await?;
@@ -73,7 +83,8 @@ pub(super) async fn undo(control: &Control, request: UndoRemoval) -> ApiResult<(
     let path = record_path(control, &name);
     let work = spawn_blocking(move || serde_json::from_slice(&fs::read(path).ok()?).ok());
     let record: Option<RemovalRecord> = work.await.ok().flatten();
-    let Some(RemovalRecord { spec, pin, set, should_run, stopped_services, with_data }) = record
+    let Some(RemovalRecord { spec, pin, set, should_run, stopped_services, with_data, secrets }) =
+        record
     else {
         return Err(refusal(name, "this computer has no record of it"));
     };
@@ -94,9 +105,16 @@ pub(super) async fn undo(control: &Control, request: UndoRemoval) -> ApiResult<(
 
     check_unreserved(control, &name, pin, &spec.placement).await?;
     control.node.parts.content.sync_program(&spec).await?;
+    let secrets = control
+        .node
+        .read(move |node| open_secrets(node, secrets.as_ref()))
+        .await?;
     let spec = Box::new(spec);
     control
-        .execute(Command::RestoreAgent { spec, pin, set, has_data, stopped_services })
+        .execute(
+            Command::RestoreAgent { spec, pin, set, has_data, stopped_services }
+                .with_secrets(secrets.unwrap_or_default()),
+        )
         .await?;
     forget(control, &name).await;
 
@@ -114,7 +132,7 @@ pub(super) async fn forget(control: &Control, name: &Name) {
 }
 
 impl RemovalRecord {
-    fn read(node: &Node, name: &Name) -> Option<Self> {
+    fn read(node: &Node, name: &Name, entropy: Option<[[u8; 32]; 2]>) -> Option<Self> {
         let spec = Arc::unwrap_or_clone(node.spec(name)?.clone());
         let instances: Vec<_> = spec.instances().filter_map(|name| node.agent(&name)).collect();
         let first = instances.first()?;
@@ -129,6 +147,7 @@ impl RemovalRecord {
                 .instances()
                 .filter(|name| has_files(node, name.clone(), set))
                 .collect(),
+            secrets: seal_secrets(node, &spec, entropy),
             spec,
         })
     }
@@ -157,6 +176,22 @@ impl RemovalRecord {
         }
         Ok(())
     }
+}
+
+/// Encrypts the secrets that an undo needs; `None` if the removal of `spec` cannot be undone.
+fn seal_secrets(node: &Node, spec: &AgentSpec, entropy: Option<[[u8; 32]; 2]>) -> Option<Envelope> {
+    if spec.home_of_data().is_some() {
+        return None;
+    }
+
+    let text = serde_json::to_vec(&node.automatic_secrets_of(spec)).ok()?;
+    Envelope::seal(entropy?, node.id(), FOLDER.as_bytes(), &text)
+}
+
+/// Returns the secrets of a record that were removed meanwhile.
+fn open_secrets(node: &Node, sealed: Option<&Envelope>) -> Option<Vec<AutomaticSecret>> {
+    let text = node.open_envelope(sealed?, FOLDER.as_bytes())?;
+    Some(node.missing_secrets(serde_json::from_slice(&text).ok()?))
 }
 
 /// Returns `true` if a member is known to have a snapshot of this data set that is not empty.

@@ -4,8 +4,13 @@
 //! can read it. This module also turns passwords in settings into secrets, because every member
 //! stores the settings.
 
-use covey_cluster_logic::settings::conceal_credentials;
-use covey_node_logic::{Command, Node, secrets::SecretView};
+use std::time::Duration;
+
+use covey_cluster_logic::settings::{conceal_credentials, credential_secrets};
+use covey_node_logic::{
+    Command, Node,
+    secrets::{SecretView, is_credential},
+};
 use covey_os::entropy;
 use covey_types::{
     Name,
@@ -17,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListSecrets};
-use crate::operations::stack_text;
+use crate::{operations::stack_text, unused_secrets::used_by_settings};
 
 /// Sets or changes a secret; agents get the new value at their next start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -28,7 +33,7 @@ pub struct SetSecret {
     pub name: SecretName,
     /// Value of at most [`SecretValue::MAX_LEN`] bytes.
     pub value: SecretValue,
-    /// Members that may read the secret; default: unchanged, or all operators and admins if it is
+    /// Members that may read the secret; default: unchanged, or all admins if it is
     /// new.
     #[ts(optional)]
     pub audience: Option<Audience>,
@@ -103,7 +108,12 @@ pub(super) async fn share(control: &Control, request: ShareSecret) -> ApiResult<
 }
 
 pub(super) async fn list(control: &Control, _: ListSecrets) -> ApiResult<Vec<SecretView>> {
-    Ok(control.node.read(Node::secrets).await?)
+    let mut secrets = control.node.read(Node::secrets).await?;
+
+    // The credential of a removed address only waits for a rollback, and then goes by itself.
+    let in_effect = used_by_settings(control.node.settings(), Duration::ZERO);
+    secrets.retain(|secret| !is_credential(&secret.name) || in_effect.contains(&secret.name));
+    Ok(secrets)
 }
 
 pub(super) async fn remove(control: &Control, request: RemoveSecret) -> ApiResult<()> {
@@ -111,11 +121,19 @@ pub(super) async fn remove(control: &Control, request: RemoveSecret) -> ApiResul
 }
 
 /// Moves any credentials in `value`, the new value of the setting `key`, into secrets. Returns the
-/// value with references to these secrets in place of the credentials.
+/// value with references to these secrets in place of the credentials, and adds the secrets that
+/// have yet to be stored to `new_secrets`.
 ///
 /// A changed credential gets a new secret instead of overwriting the old one. That way the current
 /// setting keeps working if the change fails, and earlier versions can still be restored.
-pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiResult<String> {
+pub(super) async fn conceal(
+    control: &Control,
+    key: &Name,
+    value: &str,
+    new_secrets: &mut Vec<(SecretName, SecretValue)>,
+) -> ApiResult<String> {
+    check_references(control, key, value).await?;
+
     // First check whether there is any credential at all. This callback fails as soon as it is
     // called for one, so a success means that there is none.
     if let Ok(plain_value) = conceal_credentials(key, value, |_| Err(())) {
@@ -131,15 +149,35 @@ pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiRe
     })
     .map_err(|reason| ErrorCode::BadArguments { reason })?;
 
-    // `find_or_add_secret` has appended the secrets that don't exist yet. Store those now.
-    let new_secrets = known.split_off(stored_count);
-    for (name, value) in new_secrets {
-        control
-            .execute(Command::SetSecret { name, value, audience: None })
-            .await?;
+    // `find_or_add_secret` has appended the secrets that don't exist yet.
+    new_secrets.extend(known.split_off(stored_count));
+    Ok(concealed)
+}
+
+/// Fails if a value of the setting `key` would bring back a credential that no longer exists.
+pub(super) async fn check_references(control: &Control, key: &Name, value: &str) -> ApiResult<()> {
+    let in_effect = used_by_settings(control.node.settings(), Duration::ZERO);
+    let mut returning = credential_secrets(key.as_str(), value);
+    returning.retain(|name| !in_effect.contains(name));
+    if returning.is_empty() {
+        return Ok(());
     }
 
-    Ok(concealed)
+    let existing = control.node.read(Node::secrets).await?;
+    if returning
+        .iter()
+        .all(|name| existing.iter().any(|secret| secret.name == *name))
+    {
+        return Ok(());
+    }
+
+    let reason =
+        format!("that value of {key} needs an address or a password that Covey has deleted");
+    Err(ApiError {
+        why: format!("{reason}.").into(),
+        next: "Set the values that you want one by one, and enter that address again.".into(),
+        ..ErrorCode::BadArguments { reason }.into()
+    })
 }
 
 /// Returns the secrets whose names start with `scope`, as far as this node can read them.

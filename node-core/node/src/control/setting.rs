@@ -5,15 +5,16 @@
 //! stops.
 
 use covey_cluster_logic::settings::{
-    SettingChange, SettingEdit, SettingsCommand, SettingsVersionView,
+    SettingChange, SettingEdit, Settings, SettingsCommand, SettingsVersionView,
 };
+use covey_node_logic::Command;
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, ListSettings, dispatch, secret};
 use crate::{
-    handle::{SettingRequest, SettingsChanged},
+    handle::{ChangeError, SettingRequest, SettingsChanged},
     settings::{LocalSettingsError, SettingsView},
 };
 
@@ -116,18 +117,37 @@ pub(super) async fn change(
     let ChangeSettings { mut changes, expected, queue, key } = request;
 
     // Every member can read the settings, so move any passwords in them into secrets first.
+    let mut secrets = Vec::new();
     for change in &mut changes {
         if let Some(value) = &mut change.value {
-            *value = secret::conceal(control, &change.key, value).await?;
+            *value = secret::conceal(control, &change.key, value, &mut secrets).await?;
         }
     }
 
-    let command = SettingsCommand::Change { changes, expected };
+    Settings::check(&changes).map_err(ChangeError::from)?;
     let key = dispatch::key(key)?;
-    Ok(control
+
+    let names: Vec<_> = secrets.iter().map(|(name, _)| name.clone()).collect();
+    if !secrets.is_empty() {
+        let secrets = secrets.into_iter().map(Into::into).collect();
+        control
+            .execute(Command::WithSecrets { secrets, command: None })
+            .await?;
+    }
+
+    let command = SettingsCommand::Change { changes, expected };
+    let result = control
         .node
         .change_settings(SettingRequest { command, key, queue })
-        .await?)
+        .await;
+
+    // After other errors the change may still be committed, and then needs its secrets.
+    if let Err(ChangeError::Refused(_)) = result {
+        for name in names {
+            control.execute(Command::RemoveSecret { name }).await?;
+        }
+    }
+    Ok(result?)
 }
 
 pub(super) async fn override_settings(
@@ -147,6 +167,13 @@ pub(super) async fn roll_back(
     request: RollBackSettings,
 ) -> ApiResult<SettingsChanged> {
     let RollBackSettings { to, expected, queue } = request;
+
+    // The proposal reports a version that is unknown.
+    let settings = control.node.settings();
+    for edit in settings.diff(settings.view().version, to).unwrap_or_default() {
+        secret::check_references(control, &edit.key, &edit.new.unwrap_or_default()).await?;
+    }
+
     let command = SettingsCommand::RollBack { to, expected };
     Ok(control
         .node

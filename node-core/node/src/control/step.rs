@@ -4,13 +4,17 @@
 
 use std::net::Ipv4Addr;
 
-use covey_import::ImportedSchedule;
+use covey_import::{ImportedSchedule, ImportedSecret};
 use covey_runner::StartOccasion;
-use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec};
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentExit, AgentSpec},
+    job::JobSpec,
+};
 use futures::future::BoxFuture;
 
 use super::{
-    AddSchedule, ApiError, ApiResult, Control, MoveAgent, NewTaskRequest, RemoveAgent,
+    AddSchedule, AgentLogs, ApiError, ApiResult, Control, MoveAgent, NewTaskRequest, RemoveAgent,
     RemoveSchedule, RestartAgent, ScheduledWork, SetAddress, StartAgent, address, agent, schedule,
 };
 use crate::preflight::PreflightQuery;
@@ -23,9 +27,27 @@ pub fn explain(error: impl Into<ApiError>) -> String {
     error.into().why.into_string()
 }
 
-/// Starts a new agent. `pin` is its preferred computer, if it has one.
-pub fn start_agent(control: &Control, spec: AgentSpec, pin: Option<NodeId>) -> StepFuture<'_> {
-    step(agent::start(control, StartAgent { spec, pin, replace: None, wait_for_quorum_ms: None }))
+/// Starts a new agent with the values of its secrets. `pin` is its preferred computer, if any.
+pub fn start_agent(
+    control: &Control,
+    spec: AgentSpec,
+    pin: Option<NodeId>,
+    secrets: Vec<ImportedSecret>,
+) -> StepFuture<'_> {
+    let secrets = secrets
+        .into_iter()
+        .map(|secret| (secret.name, secret.value))
+        .collect();
+    let request = StartAgent { spec, pin, replace: None, wait_for_quorum_ms: None, secrets };
+    step(agent::start(control, request))
+}
+
+/// Returns the line with which an agent explained its latest failure, if its log can be read.
+pub async fn error_line(control: &Control, name: Name) -> Option<String> {
+    let page = Box::pin(agent::logs(control, AgentLogs::of_last_failure(name)))
+        .await
+        .ok()?;
+    AgentExit::error_line(&Vec::from_iter(page.lines.into_iter().map(|line| line.text)))
 }
 
 /// Moves an agent, unless that endangers its data.

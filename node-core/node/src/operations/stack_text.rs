@@ -5,11 +5,11 @@
 //! size, so the text is split into *parts*, one secret each. The parts are written first, and then
 //! the version of the specification that lists them.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use covey_import::{ImportedSecret, StackSources};
 use covey_node_logic::{Command, Node};
-use covey_os::{clock, entropy};
+use covey_os::entropy;
 use covey_types::{
     agent::{AgentSpec, ProjectDocument},
     audience::Audience,
@@ -19,10 +19,6 @@ use covey_types::{
 };
 
 use crate::{NodeHandle, base::requests::AskError};
-
-/// Minimum age at which a text that no version uses is removed. The operation that wrote a younger
-/// text may be about to write its version.
-const UNUSED_TIME: Duration = Duration::from_hours(1);
 
 /// Reason why a text was not stored. The parts that were written are removed later.
 #[derive(Debug, thiserror::Error)]
@@ -62,7 +58,6 @@ pub async fn write_parts(
     spec: &AgentSpec,
     mut text: &str,
 ) -> Result<Vec<SecretName>, WriteTextError> {
-    remove_unused(node).await?;
     let audience = audience_of(node, spec).await?;
     let revision = hex(&entropy::bytes::<6>()?);
 
@@ -83,21 +78,21 @@ pub async fn write_parts(
 }
 
 /// Returns the members that may read a stack's text. The text contains the values of the stack's
-/// secrets, so these are the operators that may read every one of those secrets.
+/// secrets, so these are the admins that may read every one of those secrets.
 async fn audience_of(node: &NodeHandle, spec: &AgentSpec) -> Result<Audience, AskError> {
     let mut restricted = node.read(Node::secrets).await?;
     restricted.retain(|secret| {
-        spec.secrets.contains(&secret.name) && secret.audience != Audience::Operators
+        spec.secrets.contains(&secret.name) && secret.audience != Audience::Admins
     });
     if restricted.is_empty() {
-        return Ok(Audience::Operators);
+        return Ok(Audience::Admins);
     }
 
     let views = node.view_now().await?;
     let readers = views
         .nodes
         .iter()
-        .filter(|member| member.role >= Role::Operator)
+        .filter(|member| member.role == Role::Admin)
         .filter(|member| {
             restricted
                 .iter()
@@ -130,26 +125,6 @@ pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Re
     Ok(())
 }
 
-/// Removes the texts that this node wrote and that no version refers to any more. Texts of other
-/// nodes are left alone, because the version that uses such a text may not have arrived here yet.
-async fn remove_unused(node: &NodeHandle) -> Result<(), AskError> {
-    let (specs, parts) = node.read(|node| (kept_specs(node), node.text_parts())).await?;
-    let used: BTreeSet<&SecretName> = specs
-        .iter()
-        .filter_map(|spec| spec.document())
-        .flat_map(|document| &document.parts)
-        .collect();
-
-    for part in parts {
-        let is_old = clock::wall().since(part.at) > UNUSED_TIME;
-        if part.owner == node.id() && is_old && !used.contains(&part.name) {
-            node.execute(Command::RemoveSecret { name: part.name }).await?;
-        }
-    }
-
-    Ok(())
-}
-
 /// Returns every version in the history of every agent.
 fn kept_specs(node: &Node) -> Vec<Arc<AgentSpec>> {
     node.specs().flat_map(|spec| node.kept_specs(&spec.name)).collect()
@@ -169,8 +144,8 @@ pub(crate) async fn secrets_for_rollback(
     let current_text = load(node, &current).await?;
     let target_text = load(node, target).await?;
 
-    let current_secrets = current_text.as_ref().and_then(secrets_in_text);
-    let target_secrets = target_text.as_ref().and_then(secrets_in_text);
+    let current_secrets = current_text.and_then(|text| secrets_in_text(&text, &current));
+    let target_secrets = target_text.and_then(|text| secrets_in_text(&text, target));
     let (Some(current_secrets), Some(target_secrets)) = (current_secrets, target_secrets) else {
         return Ok(Vec::new());
     };
@@ -193,7 +168,9 @@ pub(crate) async fn secrets_for_rollback(
     Ok(secrets)
 }
 
-/// Returns the secrets to which a text gives values; `None` if it does not describe a stack.
-fn secrets_in_text(text: &StackSources) -> Option<Vec<ImportedSecret>> {
-    text.stack().map(|stack| stack.secrets)
+/// Returns the secrets to which the text of `spec` gives values; `None` if it describes no stack.
+fn secrets_in_text(text: &StackSources, spec: &AgentSpec) -> Option<Vec<ImportedSecret>> {
+    let mut stack = text.stack()?;
+    stack.keep_secrets(spec);
+    Some(stack.secrets)
 }

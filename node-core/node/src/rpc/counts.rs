@@ -280,7 +280,7 @@ impl CountedCall<'_> {
             Some(AgentCallError::Lost { .. }) => {
                 CountedOutcome::Failed("the connection was lost before the answer came".to_owned())
             }
-            Some(error) => CountedOutcome::Failed(error.to_string()),
+            Some(error) => CountedOutcome::Failed(error.public_text()),
         };
     }
 }

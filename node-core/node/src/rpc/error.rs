@@ -79,6 +79,15 @@ pub enum AgentCallError {
 }
 
 impl AgentCallError {
+    /// Describes the error for traces and statistics, which every member can read. An agent's own
+    /// message may quote a password, and is only for the caller.
+    pub(crate) fn public_text(&self) -> String {
+        match self {
+            Self::Agent { code, .. } => format!("the agent answered with error {code}"),
+            _ => self.to_string(),
+        }
+    }
+
     /// Returns `true` if the agent may have executed the call, so that a retry may repeat its
     /// effects.
     #[must_use]

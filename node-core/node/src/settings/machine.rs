@@ -467,6 +467,6 @@ fn validate_local_change(
     let Some(value) = value else { return Ok((key, None)) };
     match setting.kind.parse(&value) {
         Ok(value) => Ok((key, Some(value.to_string()))),
-        Err(problem) => Err(SettingsError::Invalid { key, value, problem }),
+        Err(problem) => Err(SettingsError::invalid(&key, &value, problem)),
     }
 }

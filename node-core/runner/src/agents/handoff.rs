@@ -33,7 +33,7 @@ pub(super) async fn run_handoff(host: Arc<HostInner>, agent: Arc<RunningAgent>) 
             .iter()
             .flat_map(|state| state.mail(Direction::Outgoing));
         let unsent: Vec<u64> = mail.map(|(number, _)| number).collect();
-        if !state::restore(&agent).await || !handoff.open() {
+        if !state::restore(&host, &agent).await || !handoff.open() {
             return;
         }
 

@@ -6,7 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_types::agent::{ExitReason, LogStream, ProjectHealth};
+use covey_types::agent::{ExitReason, LogStream};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{
@@ -24,7 +24,7 @@ use crate::{
 const EXPORT_DELAY: Duration = Duration::from_millis(250);
 
 /// Gives a new instance its state and its unfinished notices. Returns `false` if it has to end.
-pub(super) async fn restore(agent: &RunningAgent) -> bool {
+pub(super) async fn restore(host: &HostInner, agent: &RunningAgent) -> bool {
     let instance = &agent.instance;
     let Some(state) = &instance.state else { return true };
 
@@ -38,7 +38,9 @@ pub(super) async fn restore(agent: &RunningAgent) -> bool {
     if let Err(error) = result {
         // An instance that is being stopped gets no state, which is no fault of the agent.
         if !instance.is_stopping() {
-            let error = format!("its state could not be restored: {error}");
+            // The program's own words go only to its log, because every member gets the reason.
+            host.logs.reopen(&instance.name).write(LogStream::Log, error);
+            let error = "its state could not be restored".to_owned();
             instance.kill(ExitReason::NotStarted { error });
         }
         return false;
@@ -80,12 +82,13 @@ pub(super) async fn follow(host: &HostInner, agent: &RunningAgent, unsent: &[u64
     let mut logged = None;
     loop {
         state.export_due.notified().await;
-        let health = state.health();
-        if let Some(ProjectHealth::Failing(fault)) = health.as_ref().filter(|_| health != logged) {
-            tracing::warn!(agent = %instance.name, fault, "agent exported no state");
-            host.logs.reopen(&instance.name).write(LogStream::Host, fault.clone());
+        let fault = state.fault();
+        if let Some(cause) = fault.as_ref().filter(|_| fault != logged) {
+            tracing::warn!(agent = %instance.name, "agent exported no state");
+            let text = format!("its state cannot be saved: {cause}");
+            host.logs.reopen(&instance.name).write(LogStream::Host, text);
         }
-        logged = health;
+        logged = fault;
         sleep(EXPORT_DELAY).await;
 
         // A failure asks for the next export by itself.

@@ -14,7 +14,7 @@ use std::{
 
 use covey_types::{
     Name, NodeId, Wall,
-    agent::{AgentExit, LogLine, LogStream},
+    agent::{LogLine, LogStream},
     secret::{SecretName, SecretValue},
 };
 use parking_lot::Mutex;
@@ -163,27 +163,16 @@ impl InstanceLog {
         ring.dropped = if is_queued { 0 } else { ring.dropped + 1 };
     }
 
-    /// Returns the last lines that the agent wrote in this instance, for its [`AgentExit`].
-    /// The writer of a service returns only the lines of that service.
-    pub(crate) fn last_lines(&self) -> Vec<String> {
+    /// Returns the last line that the agent wrote in this instance. The writer of a service returns
+    /// only a line of that service.
+    pub(crate) fn last_line(&self) -> Option<String> {
         let ring = self.ring.lock();
-        let mut tail = Vec::new();
-        let mut free_bytes = AgentExit::MAX_TAIL_LEN;
-
-        for line in ring.lines.iter().rev().take(ring.instance_line_count) {
-            if line.stream == LogStream::Host || !line.text.starts_with(&self.prefix) {
-                continue;
-            }
-            if tail.len() == AgentExit::MAX_TAIL_LINES || line.text.len() > free_bytes {
-                break;
-            }
-
-            free_bytes -= line.text.len();
-            tail.push(line.text.clone());
-        }
-
-        tail.reverse();
-        tail
+        ring.lines
+            .iter()
+            .rev()
+            .take(ring.instance_line_count)
+            .find(|line| line.stream != LogStream::Host && line.text.starts_with(&self.prefix))
+            .map(|line| line.text.clone())
     }
 }
 
@@ -293,22 +282,7 @@ mod tests {
         log.for_service("web").write(LogStream::Stderr, "bad port".to_owned());
         log.for_service("db").write(LogStream::Stderr, "shut down".to_owned());
 
-        assert_eq!(log.for_service("web").last_lines(), ["[web] bad port"]);
-        logs.close();
-    }
-
-    /// The tail is part of the agent's status, which is gossiped to every node and must fit into
-    /// one message.
-    #[test]
-    fn output_tail_is_bounded() {
-        let (logs, _name, log, _folder) = log();
-        for number in 0..30 {
-            log.write(LogStream::Stderr, format!("{number:1000}"));
-        }
-
-        let tail = log.last_lines();
-        assert_eq!(tail.len(), 4);
-        assert!(tail.last().unwrap().ends_with("29"));
+        assert_eq!(log.for_service("web").last_line().unwrap(), "[web] bad port");
         logs.close();
     }
 

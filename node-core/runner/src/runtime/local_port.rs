@@ -103,10 +103,11 @@ impl LocalPort {
         }
     }
 
-    /// Describes what the check expects of the server at `address`.
+    /// Describes what the check expects of the server at `address`. The path may hold a token, and
+    /// is left out.
     pub(crate) fn expectation(&self, address: &str) -> String {
         match &self.health.path {
-            Some(path) => format!("answer GET {path} on {address} with a status below 400"),
+            Some(_) => format!("answer its health check on {address} with a status below 400"),
             None => format!("listen on {address}"),
         }
     }
@@ -114,7 +115,7 @@ impl LocalPort {
     /// Describes a server at `address` that has not passed the check.
     pub(crate) fn silence(&self, address: &str) -> String {
         match &self.health.path {
-            Some(path) => format!("GET {path} fails at {address}"),
+            Some(_) => format!("its health check fails at {address}"),
             None => format!("nothing listens at {address}"),
         }
     }

@@ -192,16 +192,18 @@ pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
         return reason;
     };
 
-    let last_line = log.last_lines().pop();
-    let is_wrong_architecture = last_line
-        .as_ref()
+    let is_wrong_architecture = log
+        .last_line()
         .is_some_and(|line| line.to_lowercase().contains(WRONG_ARCHITECTURE_MESSAGE));
-    if !matches!(code, 126 | 127) && !is_wrong_architecture {
-        return reason;
-    }
 
-    let error = last_line.unwrap_or_else(|| "a program that it starts is missing".to_owned());
-    ExitReason::CannotRun { error }
+    // The line itself stays in the log, because every member gets the reason.
+    let error = match code {
+        _ if is_wrong_architecture => "it is built for another system (exec format error)",
+        126 => "a program that it starts is not executable",
+        127 => "a program that it starts is missing",
+        _ => return reason,
+    };
+    ExitReason::CannotRun { error: error.to_owned() }
 }
 
 /// Describes a start whose timeout ends after `left`.

@@ -207,7 +207,8 @@ async fn unrunnable_program_is_reported_with_the_remedy() {
         (&["/etc/passwd"], &[], "`chmod +x` it"),
         (&["run"], &broken, "\"/no/such/interpreter\", which is missing"),
         (&["./f.py"], &script, "as in `python3 f.py`"),
-        (&["sh", "-c", "no-such-command"], &[], "no-such-command"),
+        (&["sh", "-c", "no-such-command"], &[], "a program that it starts is missing"),
+        (&["no-such-program --password horse"], &[], "there is no no-such-program… in"),
     ] {
         let spec = program("broken", command, files);
         world.host.start_agent(Arc::new(spec), Epoch(1));

@@ -90,7 +90,8 @@ async fn failing_snapshot_fails_its_call_until_one_succeeds() {
     assert!(error.to_string().ends_with("state cannot be saved: a set is no JSON"), "{error}");
     let fault = "its state cannot be saved: a set is no JSON";
     eventually("the failure is logged", || world.log("shop").contains(&fault.to_owned())).await;
-    assert_eq!(world.host.project_health()[0].health, ProjectHealth::Failing(fault.to_owned()));
+    let public = "its state cannot be saved; its log says why".to_owned();
+    assert_eq!(world.host.project_health()[0].health, ProjectHealth::Failing(public));
 
     world.call_json("shop", "set", "7").await;
     assert_eq!(saved(&world), "7");

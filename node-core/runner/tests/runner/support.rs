@@ -15,8 +15,8 @@ use covey_runner::{
 use covey_types::{
     ContentId, Epoch, Name, NodeId, Wall,
     agent::{
-        AgentExit, AgentLimits, AgentSpec, Builtin, DataStart, ExitReason, Program, Runtime,
-        SpecFile, Stdio,
+        AgentExit, AgentLimits, AgentSpec, Builtin, DataStart, ExitReason, LogStream, Program,
+        Runtime, SpecFile, Stdio,
     },
     secret::{SecretName, SecretValue},
     trace::TraceContext,
@@ -65,11 +65,22 @@ impl World {
         timeout(WAIT_TIMEOUT, self.events.recv()).await.unwrap().unwrap()
     }
 
-    /// Waits for the end of an instance. Only events about its data may come first.
+    /// Waits for the end of an instance, and fills in its output from the log. Only events about
+    /// its data may come first.
     pub(crate) async fn exit(&mut self) -> AgentExit {
         loop {
             match self.event().await {
-                HostEvent::Exited { exit, .. } => return exit,
+                HostEvent::Exited { name, exit, .. } => {
+                    assert!(exit.tail.is_empty(), "output would reach every member: {exit:?}");
+                    let lines = self.host.logs().recent(&name, usize::MAX);
+                    let run = lines.rsplit(|line| line.text.starts_with("started as process"));
+                    let output =
+                        run.take(1).flatten().filter(|line| line.stream != LogStream::Host);
+                    return AgentExit {
+                        tail: output.map(|line| line.text.clone()).collect(),
+                        ..exit
+                    };
+                }
                 HostEvent::Warm { .. } | HostEvent::Suspended { .. } | HostEvent::Data { .. } => {}
                 event @ HostEvent::Started { .. } => panic!("{event:?}"),
             }

@@ -182,7 +182,8 @@ impl fmt::Display for ProbeStatus {
         };
 
         write!(f, "{} {answer}", self.target)?;
-        match self.path.as_deref() {
+        // The text leaves in notifications, and a query may hold a token.
+        match self.path.as_deref().and_then(|path| path.split('?').next()) {
             Some(path) if path != "/" && answer != ProbeAnswer::Closed => write!(f, " at {path}"),
             _ => Ok(()),
         }

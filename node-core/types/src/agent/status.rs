@@ -16,7 +16,6 @@ use crate::{
         wait::AgentWait,
     },
     ansi,
-    excerpt::Excerpt,
     ids::Epoch,
     time::Wall,
 };
@@ -132,7 +131,8 @@ pub struct AgentExit {
     #[serde(with = "crate::wire::tagged")]
     #[ts(as = "ExitReason")]
     pub reason: ExitReason,
-    /// Last lines of output, oldest first.
+    /// Last lines of output, oldest first. Empty in a status, because every member gets that. A
+    /// client that may read the agent's log fills them in from there.
     pub tail: Vec<String>,
     /// `true` if the instance ended while it handled a message.
     pub handling: bool,
@@ -141,25 +141,19 @@ pub struct AgentExit {
 impl AgentExit {
     /// Maximum number of lines in `tail`, which is enough for a stack trace.
     pub const MAX_TAIL_LINES: usize = 20;
-    /// Maximum size of `tail` in bytes. The limit is low because every change of a status is sent
-    /// to every node.
-    pub const MAX_TAIL_LEN: usize = 4 << 10;
 
-    /// Returns the reason of the exit, with the last line of output.
+    /// Describes the exit for members and notifications. Output may hold a password, and is left
+    /// out.
     #[must_use]
     pub fn cause(&self) -> String {
-        match self.error_line() {
-            Some(line) => format!("{}: {}", self.reason, Excerpt::new(&line).as_str()),
-            None => self.reason.to_string(),
-        }
+        self.reason.to_string()
     }
 
     /// Returns the line of output that most likely names the cause: usually the last one. Node.js
     /// and npm end with their version or their log file, and have the error further up.
     #[must_use]
-    pub fn error_line(&self) -> Option<String> {
-        let mut lines = self
-            .tail
+    pub fn error_line(tail: &[String]) -> Option<String> {
+        let mut lines = tail
             .iter()
             .map(|line| ansi::strip(line).trim().to_owned())
             .filter(|line| !line.is_empty());
@@ -214,6 +208,21 @@ impl ExitReason {
     #[must_use]
     pub fn stop_timeout(after: Duration) -> Self {
         Self::StopTimeout { after_ms: after.saturating_millis() }
+    }
+
+    /// Returns `true` if `text` displays a reason that is no clean exit.
+    #[must_use]
+    pub fn describes_failure(text: &str) -> bool {
+        const BEGINNINGS: [&str; 7] = [
+            "exited with code ",
+            "killed by signal ",
+            "cannot run: ",
+            "could not start: ",
+            "failed its health check: ",
+            "out of memory: ",
+            "timed out: ",
+        ];
+        text != "exited with code 0" && BEGINNINGS.iter().any(|start| text.starts_with(start))
     }
 
     /// Returns `true` for a clean exit.

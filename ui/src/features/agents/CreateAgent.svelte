@@ -214,7 +214,7 @@
       ?.scrollIntoView({ block: "center" });
   }
 
-  /** Packs the files, sets the secrets, and starts the agent. Returns the first error. */
+  /** Packs the files, and starts the agent with its secrets. Returns the first error. */
   async function start(spec: SpecDraft): Promise<string | undefined> {
     const rows = filled(draft.secrets).filter(({ key }) => spec.secrets?.includes(key));
     const unset = rows.find(({ key, value }) => value === "" && secrets.list && !secrets.find(key));
@@ -228,10 +228,9 @@
     const packed = await withFiles(spec, draft.paths);
     if (!packed.ok) return packed.text;
     const newValues = rows.filter(({ value }) => value !== "");
-    const fault = await secrets.set(newValues.map(({ key, value }) => ({ name: key, value })));
-    if (fault !== undefined) return fault;
+    const values = Object.fromEntries(newValues.map(({ key, value }) => [key, value]));
 
-    const result = await startAgent(packed.value, node, replaces, folder);
+    const result = await startAgent(packed.value, node, replaces, folder, values);
     return result.ok ? undefined : result.text;
   }
 </script>

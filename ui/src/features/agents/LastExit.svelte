@@ -1,5 +1,7 @@
 <!-- @component Exit reason and last output of an agent's previous instance. -->
 <script lang="ts">
+  import { untrack } from "svelte";
+
   import { plainText } from "$design/ansi";
   import AnsiText from "$design/AnsiText.svelte";
   import Copy from "$design/Copy.svelte";
@@ -7,11 +9,28 @@
   import { exitSentence } from "$lib/format/agent";
   import { ago, formatDateTime } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
+  import { readLastOutput } from "$lib/state/lastOutput";
 
-  type Props = { exit: AgentExit; at: number | undefined };
-  const { exit, at }: Props = $props();
+  type Props = { name: string; exit: AgentExit; at: number | undefined };
+  const { name, exit, at }: Props = $props();
 
-  const text = $derived(exit.tail.join("\n"));
+  let text = $state("");
+  /** Name and time of the exit, so that other changes of the agent don't read the log again. */
+  const key = $derived(
+    exit.reason.kind === "stopped" || exit.reason.kind === "stop_timeout" ? null : `${name} ${at}`,
+  );
+
+  $effect(() => {
+    let isCurrent = true;
+    text = "";
+    if (key !== null) {
+      void readLastOutput(untrack(() => name)).then((lines) => {
+        if (isCurrent) text = lines.join("\n");
+      });
+    }
+    return () => (isCurrent = false);
+  });
+
   const sentence = $derived(plainText(exitSentence(exit.reason)));
 </script>
 
@@ -20,7 +39,7 @@
     {sentence.charAt(0).toUpperCase()}{sentence.slice(1)}.
     {#if at !== undefined}<time class="quiet">{formatDateTime(at)}, {ago(at, now())}</time>{/if}
   </p>
-  {#if exit.tail.length > 0}
+  {#if text !== ""}
     <div class="output">
       <div class="copy"><Copy text={plainText(text)} what="the last output" /></div>
       <!-- A region that scrolls must be reachable by keyboard. -->

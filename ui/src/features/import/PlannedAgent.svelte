@@ -11,6 +11,7 @@
   import type { ImportedAgent } from "$lib/ipc/bindings";
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import { previewAgent } from "$lib/state/commands";
+  import { readLastOutput } from "$lib/state/lastOutput";
   import { agentHref } from "$lib/state/route.svelte";
 
   import type { ImportDraft } from "./draft.svelte";
@@ -46,6 +47,18 @@
     const isCurrent = view !== undefined || step?.action === "keep";
     return best !== undefined && isCurrent ? [addressFromUrl(best)] : addressesOf(spec);
   });
+  let lastLine = $state<string>();
+  /** Instance that has exited, if the agent could not be applied. */
+  const exited = $derived(
+    view?.last_exit && draft.outcomes?.some(({ name, error }) => name === spec.name && error)
+      ? view.id
+      : undefined,
+  );
+  $effect(() => {
+    lastLine = undefined;
+    if (exited !== undefined)
+      void readLastOutput(exited).then((lines) => (lastLine = lines.at(-1)));
+  });
   const progress = $derived.by((): Progress | undefined => {
     if (step?.action === "keep") return { tone: "idle", label: "Unchanged" };
     if (draft.before === undefined) return undefined;
@@ -54,9 +67,7 @@
     );
     if (outcome && isCancelled(outcome)) return { tone: "idle", label: "Cancelled" };
     if (outcome?.error) {
-      const detail = [outcome.error.replaceAll("`", ""), view?.last_exit?.tail.at(-1)]
-        .filter(Boolean)
-        .join(" ");
+      const detail = [outcome.error.replaceAll("`", ""), lastLine].filter(Boolean).join(" ");
       return { tone: "bad", label: "Failed", detail };
     }
     if (draft.outcomes && outcome === undefined)

@@ -26,8 +26,6 @@ export class ImportDraft {
   files = $state<Record<string, string>>({});
   profiles = $state<Record<string, boolean>>({});
   secretValues = $state<Record<string, string>>({});
-  /** True for the variables that do not become secrets. */
-  plain = $state<Record<string, boolean>>({});
   /** Classes that the user has chosen for mounts, by source. */
   mounts = $state.raw<Record<string, MountClass>>({});
   prefix = $state("");
@@ -91,14 +89,13 @@ export class ImportDraft {
       profiles: Object.keys(this.profiles).filter((name) => this.profiles[name]),
       files: Object.fromEntries(Object.entries(this.files).filter(([, text]) => text !== "")),
       mounts: this.mounts,
-      plain: Object.keys(this.plain).filter((name) => this.plain[name]),
       ...(prefix === "" || this.prefixFault !== undefined ? {} : { prefix }),
     };
   }
 
   /** Request for a pasted or edited stack, with the current entries; undefined for a file. */
   get #stackRequest() {
-    const { edit, files, variables, profiles, plain, mounts } = this.#request;
+    const { edit, files, variables, profiles, mounts } = this.#request;
     if (edit === undefined) return undefined;
 
     const { name, draft } = edit;
@@ -108,7 +105,7 @@ export class ImportDraft {
       files: [...(draft.files ?? []), ...texts],
       variables: [...(draft.variables ?? []), ...values],
     };
-    return { name, draft: { ...draft, ...entries, profiles, plain, mounts } };
+    return { name, draft: { ...draft, ...entries, profiles, mounts } };
   }
 
   /** True if the user has named the stack, which then takes no prefix. */
@@ -163,8 +160,9 @@ export class ImportDraft {
     const remove = this.prune ? this.namesOf("remove") : [];
     if (plan === null || this.before !== undefined) return;
     this.before = new Map(cluster.agents.map(({ id, since }) => [id, since]));
+    const added = this.missingSecrets;
     this.error = await secrets.set(
-      this.missingSecrets.map((name) => ({ name, value: this.secretValues[name] ?? "" })),
+      added.map((name) => ({ name, value: this.secretValues[name] ?? "" })),
     );
     if (this.error === undefined) {
       const stack = this.#stackRequest;
@@ -173,6 +171,8 @@ export class ImportDraft {
         : startImport(this.node, { plan, replace, remove }));
       if (result.ok) this.outcomes = result.value;
       else this.error = result.text;
+      // Without an answer, the agents may have started, and then need their secrets.
+      if (!result.ok && result.fault.code !== "no_answer") await secrets.withdraw(added);
     }
     if (this.error !== undefined) this.before = undefined;
     const failure = this.outcomes?.find(({ error }) => error !== null);

@@ -23,7 +23,7 @@ test("reference to a secret is not shown in an address, and survives the form", 
   const server = "smtps://ann:${alerts.smtp/CREDENTIAL_1a}@mail.example.org";
 
   expect(parseTarget("ntfy:https://ntfy.sh/${alerts.notify/CREDENTIAL_1a}").address).toBe(
-    "https://ntfy.sh/…",
+    "https://ntfy.sh/… (1a)",
   );
   expect(mailServerText(parseMailServer(server))).toBe(server);
 });

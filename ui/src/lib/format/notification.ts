@@ -9,11 +9,15 @@ const NTFY_SERVER = "https://ntfy.sh/";
 /** Reference to the secret that holds a credential of a setting. */
 const REFERENCE = /\$\{alerts\.\w+\/\w+\}$/u;
 
-/** Splits a word of `alerts.notify` into its kind and its address. */
+/**
+ * Splits a word of `alerts.notify` into its kind and its address. The start of the secret's random
+ * name tells the addresses of one server apart, as it does in problems.
+ */
 export function parseTarget(target: string): { kind: TargetKind; address: string } {
   const kind = (["ntfy", "mail"] as const).find((kind) => target.startsWith(PREFIXES[kind]));
   const address = target.slice(PREFIXES[kind ?? "webhook"].length).replace(REFERENCE, "…");
-  return { kind: kind ?? "webhook", address };
+  const id = /_(\w{1,4})\w*\}$/u.exec(target)?.[1];
+  return { kind: kind ?? "webhook", address: id === undefined ? address : `${address} (${id})` };
 }
 
 /** Returns the word of `alerts.notify` for a typed address; undefined if the address is invalid. */

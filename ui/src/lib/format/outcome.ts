@@ -8,7 +8,11 @@ import { exitCause } from "./agent";
 export type Outcome = { tone: "ok" | "warn" | "bad"; text: string };
 
 /** Outcome that counts once it has lasted for `holdMs`. */
-export type Verdict = Outcome & { holdMs: number };
+export type Verdict = Outcome & {
+  holdMs: number;
+  /** Instance whose last output explains the outcome. */
+  crashed?: string;
+};
 
 /** State that an action should bring about. After a change, a stopped agent stays stopped. */
 export type Goal =
@@ -100,12 +104,11 @@ function findObstacle(agent: AgentView, before: AgentView | undefined): Verdict 
     const isClean = exit.reason.kind === "exited" && exit.reason.code === 0;
     const hasCrashed = phase === "finished" ? !isClean : phase === "failed" || agent.restarts > 0;
     if (hasCrashed) {
-      const lastLine = exit.tail.findLast((line) => line.trim() !== "")?.trim();
-      const quote = lastLine === undefined ? "" : `: “${lastLine}”`;
       return {
         tone: "bad",
-        text: `${id} failed: ${exitCause(exit.reason)}${quote}`,
+        text: `${id} failed: ${exitCause(exit.reason)}`,
         holdMs: TRIAL_MS,
+        crashed: id,
       };
     }
   }

@@ -239,8 +239,18 @@ export const readAgentSeries = (agent: string, metrics: readonly Metric[], spanS
 export const readAgentServices = (name: string) => tryCommand("agent.services", { name });
 export const readAgentTools = (name: string) => tryCommand("agent.tools", { name });
 /** Starts an agent; with `folder`, its data begins as a copy of that folder of this computer. */
-export function startAgent(spec: SpecDraft, pin: string | null, replace: boolean, folder = "") {
-  const agent = { spec, ...(pin === null ? {} : { pin }) };
+export function startAgent(
+  spec: SpecDraft,
+  pin: string | null,
+  replace: boolean,
+  folder: string,
+  secrets: Record<string, string>,
+) {
+  const agent = {
+    spec,
+    ...(pin === null ? {} : { pin }),
+    ...(Object.keys(secrets).length === 0 ? {} : { secrets }),
+  };
   return folder === ""
     ? tryCommand("agent.start", { ...agent, replace })
     : tryCommand("data.start", { ...agent, folder });

@@ -98,15 +98,11 @@ class Models {
       "_",
       secrets.value.map(({ name }) => name),
     );
-    const stored = await tryCommand("secret.set", { name: secret, value: key });
-    if (!stored.ok) return stored.text;
     const started = await tryCommand("agent.start", {
       spec: { ...apiSpec(name, url), secrets: [secret] },
+      secrets: { [secret]: key },
     });
     if (started.ok) reportAddition(name);
-    // Without an answer, the agent may have started, and then needs its key.
-    else if (started.fault.code !== "no_answer")
-      await tryCommand("secret.remove", { name: secret });
     return started.ok ? null : started.text;
   }
 }

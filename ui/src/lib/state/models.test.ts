@@ -22,14 +22,16 @@ function backendWithout(failing: string): [string, unknown][] {
   return requests;
 }
 
-test("key of a hosted API replaces no secret, and is removed if the API is refused", async () => {
+test("key of a hosted API replaces no secret, and is sent only with the start", async () => {
   const requests = backendWithout("agent.start");
 
   const fault = await models.addHosted("my-ai", "https://api.example.com/v1", "sk-1");
 
   expect(fault).toContain("Refused.");
-  expect(requests).toContainEqual(["secret.set", { name: "MY_AI_API_KEY_2", value: "sk-1" }]);
-  expect(requests.at(-1)).toEqual(["secret.remove", { name: "MY_AI_API_KEY_2" }]);
+  expect(requests).toMatchObject([
+    ["secret.list", {}],
+    ["agent.start", { secrets: { MY_AI_API_KEY_2: "sk-1" } }],
+  ]);
 });
 
 test("message that fails becomes the draft again", async () => {

@@ -30,7 +30,7 @@ const web = (fields: Partial<AgentView> = {}) =>
 const CRASHED = web({
   restarts: 1,
   last_exit_at: 2,
-  last_exit: { reason: { kind: "exited", code: 1 }, tail: ["ValueError: ten"], handling: false },
+  last_exit: { reason: { kind: "exited", code: 1 }, tail: [], handling: false },
 });
 
 let replies: Record<string, unknown>;
@@ -38,6 +38,7 @@ let replies: Record<string, unknown>;
 beforeEach(() => {
   vi.useFakeTimers();
   replies = { "agent.list": [web()], "agent.pull": [{}], "schedule.run": { task: 7 } };
+  replies["agent.logs"] = { lines: [{ text: "ValueError: ten" }] };
   const fake = new FakeBackend();
   fake.answer = (command) => replies[command] ?? null;
   useBackend(fake);

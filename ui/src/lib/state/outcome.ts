@@ -6,6 +6,7 @@ import type { AgentView } from "$lib/ipc/bindings";
 import { backend } from "$lib/ipc/client";
 
 import { cluster } from "./cluster.svelte";
+import { quoteLastOutput } from "./lastOutput";
 import { dismiss, notify, showProgress } from "./notices.svelte";
 
 /** Action whose outcome is known only after the reply. Create it before the command is sent. */
@@ -69,7 +70,9 @@ export async function awaitOutcome<Reply>(
     heldMs = verdict?.tone === previous?.tone ? heldMs + POLL_MS : 0;
     previous = verdict;
     if (verdict !== undefined && heldMs >= verdict.holdMs) {
-      outcome = verdict;
+      const quote = verdict.crashed === undefined ? "" : await quoteLastOutput(verdict.crashed);
+      if (followed.get(subject) !== entry) return undefined;
+      outcome = { tone: verdict.tone, text: verdict.text + quote };
       break;
     }
   }
@@ -125,7 +128,7 @@ export function updating(name: string, done: string): Operation {
     if (latest?.state.kind === "failed") {
       const cause = latest.state.reason.replace(/ \(`covey [^`]*`\)/u, "");
       const text = `The change to ${name} failed and was rolled back: ${cause}`;
-      return { tone: "bad", text, holdMs: 0 };
+      return { tone: "bad", text, holdMs: 0, crashed: latest.state.instance };
     }
 
     const verdict = await change.check(null);

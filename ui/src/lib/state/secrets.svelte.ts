@@ -38,6 +38,12 @@ class Secrets {
     return undefined;
   }
 
+  /** Removes the new secrets of an action that was refused. */
+  async withdraw(names: readonly string[]): Promise<void> {
+    for (const name of names) await tryCommand("secret.remove", { name });
+    if (names.length > 0) await this.#reload();
+  }
+
   /** Chooses the readers of a secret. Returns the error, or undefined. */
   async share(name: string, audience: Audience): Promise<string | undefined> {
     const result = await tryCommand("secret.share", { name, audience });

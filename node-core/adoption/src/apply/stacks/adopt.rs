@@ -6,7 +6,7 @@
 
 use std::{io, sync::Arc};
 
-use covey_import::Adoption;
+use covey_import::{Adoption, ImportedSecret};
 use covey_node::{
     NodeHandle,
     control::{Control, step},
@@ -18,7 +18,7 @@ use covey_types::agent::{AgentSpec, Project};
 
 use crate::stacks::{StackOperation, StackStep, Stacks};
 
-/// Adopts a project as the new agent `spec`. The caller must have set the agent's secrets.
+/// Adopts a project as the new agent `spec`. The `secrets` are set when the agent is created.
 ///
 /// # Errors
 ///
@@ -27,6 +27,7 @@ pub(crate) async fn adopt(
     control: &Control,
     spec: &AgentSpec,
     adoption: &Adoption,
+    secrets: &[ImportedSecret],
 ) -> Result<(), String> {
     let stacks = Stacks::of(control)?;
     let operation = stacks
@@ -34,7 +35,7 @@ pub(crate) async fn adopt(
         .await
         .map_err(|error| format!("It was not adopted: {error}."))?;
 
-    let result = Box::pin(switch(control, &operation, spec, adoption)).await;
+    let result = Box::pin(switch(control, &operation, spec, adoption, secrets)).await;
     operation.finish(result).await
 }
 
@@ -44,11 +45,12 @@ async fn switch(
     operation: &StackOperation,
     spec: &AgentSpec,
     adoption: &Adoption,
+    secrets: &[ImportedSecret],
 ) -> io::Result<()> {
     let mut procedure = AdoptionProcedure::new(Arc::new(spec.clone()), adoption.containers.clone());
     while let Some(actions) = operation.next_actions(&mut procedure).await? {
         for action in actions {
-            take_action(control, operation, spec, &mut procedure, action).await?;
+            take_action(control, operation, spec, secrets, &mut procedure, action).await?;
         }
     }
 
@@ -59,6 +61,7 @@ async fn take_action(
     control: &Control,
     operation: &StackOperation,
     spec: &AgentSpec,
+    secrets: &[ImportedSecret],
     procedure: &mut AdoptionProcedure<OldContainer>,
     action: AdoptionAction<OldContainer>,
 ) -> io::Result<()> {
@@ -85,7 +88,7 @@ async fn take_action(
             ComposeEngine::find().await?.make_way(&containers).await?;
         }
         AdoptionAction::StartAgent { pin } => {
-            let start = step::start_agent(control, spec.clone(), Some(pin));
+            let start = step::start_agent(control, spec.clone(), Some(pin), secrets.to_vec());
             start.await.map_err(io::Error::other)?;
         }
     }

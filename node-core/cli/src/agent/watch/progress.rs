@@ -11,7 +11,7 @@ use crate::{
     CliResult,
     agent::{addresses_at, instances, is_running},
     client::Client,
-    node,
+    last_output, node,
     out::Out,
     text::{self, NodeNameTable},
 };
@@ -129,9 +129,10 @@ impl<'a> Progress<'a> {
         }
 
         if let Some(latest) = self.versions.first()
-            && let SpecVersionState::Failed { reason, .. } = &latest.state
+            && let SpecVersionState::Failed { instance, reason } = &latest.state
             && self.reported_failure != Some(latest.number)
         {
+            let reason = last_output::explain(self.client, instance, reason).await;
             self.out.note(&format!("version {} failed: {reason}", latest.number));
             if reason.contains("ModuleNotFoundError") {
                 self.out.note(text::MISSING_MODULE_ADVICE);
@@ -143,7 +144,7 @@ impl<'a> Progress<'a> {
             let _ = self.dismiss_failure().await;
         }
 
-        if let Some(state) = self.describe()
+        if let Some(state) = self.describe().await
             && state != self.reported_state
         {
             self.out.note(&state);
@@ -169,7 +170,7 @@ impl<'a> Progress<'a> {
     }
 
     /// Describes the state of the agent; `None` while it is in transition.
-    fn describe(&self) -> Option<String> {
+    async fn describe(&self) -> Option<String> {
         // Replicas are updated in order, so the first one is the first with news.
         let agent = self.instances.first()?;
         let name = &agent.id;
@@ -193,7 +194,7 @@ impl<'a> Progress<'a> {
                 } else {
                     text::agent_state(agent)
                 };
-                Some(text::describe_exit(name, state, agent.last_exit.as_ref()))
+                Some(last_output::describe_exit(self.client, agent, state).await)
             }
             // A program in a crash loop also runs for moments.
             _ if is_running(agent)

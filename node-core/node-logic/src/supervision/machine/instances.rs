@@ -435,7 +435,11 @@ impl Supervision {
         {
             status.restarts = ended.restarts;
             status.exit_times.clone_from(&ended.exit_times);
-            status.last_exit.clone_from(&ended.last_exit);
+            // A stored status, or that of another version, may still have output.
+            status.last_exit = ended
+                .last_exit
+                .clone()
+                .map(|exit| AgentExit { tail: Vec::new(), ..exit });
             status.last_exit_at = ended.last_exit_at;
         }
 

@@ -86,6 +86,17 @@ fn misspelt_setting_is_refused() {
 }
 
 #[test]
+fn invalid_line_is_named_and_not_quoted() {
+    let dir = TempFolder::new("unquoted");
+    std::fs::write(dir.0.join(StartOptions::FILE), "\njoin_key = horse\n").unwrap();
+
+    let error = StartOptions::in_folder(dir.0.clone()).err().unwrap();
+
+    assert!(error.to_string().ends_with("at line 2"), "{error}");
+    assert!(!format!("{error:?}").contains("horse"), "{error:?}");
+}
+
+#[test]
 fn profile_cannot_leave_the_data_folder() {
     for name in ["", "..", "a/b", "a\\b"] {
         assert!(

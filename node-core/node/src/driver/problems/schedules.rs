@@ -63,7 +63,17 @@ fn failure_detail(reason: &str) -> String {
         return format!("Its command ended with {reason}. For the cause, see the run's output.");
     }
 
-    reason.to_owned()
+    // Other reasons may be the error with which an agent has answered.
+    let is_own_text = ["signal ", "timeout of ", "expired"]
+        .iter()
+        .any(|it| reason.starts_with(it))
+        || (reason.starts_with("more than ") && reason.ends_with(" MiB of memory"));
+    if is_own_text {
+        reason
+    } else {
+        "For the cause, see its runs."
+    }
+    .to_owned()
 }
 
 /// Returns the run in progress if it has blocked later runs too often or for too long.
@@ -117,6 +127,7 @@ mod tests {
     fn exit_code_points_to_the_output() {
         assert!(failure_detail("exit code 1").ends_with("see the run's output."));
         assert_eq!(failure_detail("expired"), "expired");
+        assert!(!failure_detail("cannot log in with horse").contains("horse"));
     }
 
     /// Returns the kind of problem after runs in these states, one in each period.

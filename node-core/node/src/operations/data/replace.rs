@@ -8,6 +8,7 @@
 //! store; the store's `guard` keeps new trees from being evicted during the operation.
 
 use std::{
+    collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -335,13 +336,14 @@ pub(crate) async fn start(
     spec: AgentSpec,
     pin: Option<NodeId>,
     folder: &str,
+    secrets: BTreeMap<SecretName, SecretValue>,
 ) -> Result<(), DataOperationError> {
     let folder = local_folder(folder)?;
     prepare_start(node, &spec).await?;
 
     let names: Vec<Name> = spec.instances().collect();
     running
-        .run(node, names, Box::pin(start_from_folder(node.clone(), spec, pin, folder)))
+        .run(node, names, Box::pin(start_from_folder(node.clone(), spec, pin, folder, secrets)))
         .await
 }
 
@@ -351,6 +353,7 @@ async fn start_from_folder(
     spec: AgentSpec,
     pin: Option<NodeId>,
     folder: PathBuf,
+    secrets: BTreeMap<SecretName, SecretValue>,
 ) -> Result<(), DataOperationError> {
     let _guard = node.parts.content.store().guard();
     let content = store_input(&node, &spec.name, &spec, folder).await?;
@@ -361,7 +364,9 @@ async fn start_from_folder(
         begin_data_set(&node, &name, set, content).await?;
     }
     Ok(node
-        .execute(Command::StartAgentWithData { spec: Box::new(spec), pin, set })
+        .execute(
+            Command::StartAgentWithData { spec: Box::new(spec), pin, set }.with_secrets(secrets),
+        )
         .await?)
 }
 

@@ -98,6 +98,16 @@ pub(crate) async fn run_to_end(
     // A detaching instance leaves its containers running for the next instance.
     if !context.instance.is_detaching() {
         network::stop_listening(programs, &context.spec.name);
+
+        // The last lines of a stack are those of the services that stopped last, so the log names
+        // the service whose output explains the failure.
+        let is_stack = context.instance.project().is_some_and(|it| it.statuses().len() > 1);
+        if is_stack && let Some(service) = context.instance.failed_service.get() {
+            context
+                .log
+                .for_service(service)
+                .write(LogStream::Host, reason.to_string());
+        }
         context.log.write(LogStream::Host, format!("ended: {reason}"));
     }
 

@@ -99,7 +99,7 @@ pub(crate) async fn read(
     while let Ok(Some(line)) = lines.next().await {
         match json_rpc::parse(&line) {
             ProgramMessage::Answer { id: Some(json_rpc::INITIALIZE), result } => {
-                if let Some(signal) = session.open(mailbox, result)
+                if let Some(signal) = session.open(mailbox, result, &log)
                     && signals.send(signal).await.is_err()
                 {
                     return;
@@ -163,7 +163,12 @@ impl StdioSession {
     /// Handles the response to `initialize`. A stateless server refuses that request, and then gets
     /// `server/discover`, whose response is handled here too. Returns the signal for the instance's
     /// supervisor, once it is clear whether the server has started.
-    fn open(&self, mailbox: &Mailbox, result: Result<Bytes, LocalCallError>) -> Option<Signal> {
+    fn open(
+        &self,
+        mailbox: &Mailbox,
+        result: Result<Bytes, LocalCallError>,
+        log: &InstanceLog,
+    ) -> Option<Signal> {
         let mut state = self.0.lock();
         if state.description.is_some() {
             // The session is already open.
@@ -189,7 +194,8 @@ impl StdioSession {
                 None
             }
             (Err(error), McpLifecycle::Stateless) => {
-                let error = format!("it is not an MCP server of a known revision: {error}");
+                log.write(LogStream::Log, error.to_string());
+                let error = "it is not an MCP server of a known revision".to_owned();
                 Some(Signal::Failed(ExitReason::NotStarted { error }))
             }
         }

@@ -22,6 +22,7 @@ use super::format::{self, may_execute};
 use crate::{
     job::MissingProgram,
     leftovers::{LeftoverOrigin, Leftovers, start_record_of},
+    program_name,
     runtime::lifecycle::ProgramStartError,
 };
 
@@ -228,7 +229,8 @@ pub(crate) fn find(
         let path = format::candidates(folder, command)
             .into_iter()
             .find(|path| path.is_file());
-        return check_executable(path.unwrap_or_else(|| folder.join(command)), command);
+        let path = path.unwrap_or_else(|| folder.join(command));
+        return check_executable(path, &program_name::public(command));
     }
 
     let path = search(command, search_path)?;
@@ -250,7 +252,7 @@ fn search(command: &str, search_path: Option<&OsStr>) -> Result<PathBuf, Program
         .filter(|path| path.is_file());
     let Some(first) = candidates.next() else {
         return Err(ProgramStartError::Missing(MissingProgram {
-            command: command.to_owned(),
+            command: program_name::public(command),
             search_path: folders.iter().map(|folder| folder.display().to_string()).collect(),
         }));
     };

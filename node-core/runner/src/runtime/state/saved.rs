@@ -23,7 +23,7 @@ use super::{
 };
 use crate::call::LocalCallError;
 
-/// Maximum length in bytes of the reason for a failed export, which is sent to all nodes.
+/// Maximum length in bytes of the reason for a failed export.
 const MAX_FAULT_LEN: usize = 500;
 
 /// State of one instance.
@@ -204,8 +204,22 @@ impl SavedState {
     }
 
     /// Returns the outcome of the latest export; `None` while none has ever failed.
+    /// Every member gets it, so it omits the [`Self::fault`], which may quote the program.
     pub(crate) fn health(&self) -> Option<ProjectHealth> {
-        self.health.lock().clone()
+        self.health.lock().as_ref().map(|health| match health {
+            ProjectHealth::Failing(_) => {
+                ProjectHealth::Failing("its state cannot be saved; its log says why".to_owned())
+            }
+            other => other.clone(),
+        })
+    }
+
+    /// Returns the reason why exports fail, for the agent's log.
+    pub(crate) fn fault(&self) -> Option<String> {
+        match &*self.health.lock() {
+            Some(ProjectHealth::Failing(fault)) => Some(fault.clone()),
+            _ => None,
+        }
     }
 
     /// Records the `fault` of an export, or its success. Returns the error for those who wait.
@@ -218,7 +232,7 @@ impl SavedState {
 
         fault.truncate(fault.floor_char_boundary(MAX_FAULT_LEN));
         if !matches!(*health, Some(ProjectHealth::Failing(_))) {
-            *health = Some(ProjectHealth::Failing(format!("its state cannot be saved: {fault}")));
+            *health = Some(ProjectHealth::Failing(fault.clone()));
         }
         self.export_due.notify_one();
 

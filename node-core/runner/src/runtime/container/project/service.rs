@@ -11,8 +11,8 @@ use std::{future::pending, time::Duration};
 
 use covey_os::task::Task;
 use covey_types::agent::{
-    AgentExit, AgentLimits, ExitReason, LogStream, Project, ProjectService, RestartPolicy,
-    ServiceCondition, ServicePhase,
+    AgentLimits, ExitReason, LogStream, Project, ProjectService, RestartPolicy, ServiceCondition,
+    ServicePhase,
 };
 use futures::future::select_all;
 use tokio::{
@@ -28,6 +28,7 @@ use super::{
 };
 use crate::{
     log::InstanceLog,
+    program_name,
     runtime::{
         container::{InstanceContainer, engine::EngineError, exit_reason, output::OutputCursor},
         lifecycle::ProgramStartError,
@@ -244,10 +245,8 @@ impl<'a> RunningService<'a> {
 
         let is_looping = exits >= CRASH_LOOP_EXITS && since.elapsed() >= CRASH_LOOP_TIME;
         let window = Duration::from_millis(spec.restart.window_ms);
-        let run =
-            AgentExit { reason: reason.clone(), tail: self.log.last_lines(), handling: false };
         let exit = ServiceExit {
-            cause: run.cause(),
+            cause: reason.to_string(),
             loops_until: if is_looping { Some(restart + window) } else { None },
             ready_by: restart + Duration::from_millis(spec.limits.start_ms),
         };
@@ -261,6 +260,16 @@ impl<'a> RunningService<'a> {
         {
             let _aborted = output.await;
         }
+    }
+
+    /// Removes arguments from an error in which the engine quotes the program that it cannot run.
+    fn without_arguments(&self, mut error: EngineError) -> EngineError {
+        if let EngineError::Missing(text) | EngineError::Reported(text) = &mut error
+            && let Some(program) = self.service.entrypoint.first().or(self.service.command.first())
+        {
+            *text = program_name::hide_arguments(text, program);
+        }
+        error
     }
 
     /// Starts the container, after checking that its files are safe to use.
@@ -285,7 +294,7 @@ impl<'a> RunningService<'a> {
         {
             self.give_up_retained().await;
         }
-        result?;
+        result.map_err(|error| self.without_arguments(error))?;
         self.log.write(LogStream::Host, "started".to_owned());
 
         // As in Compose, a failed hook fails the start of the stack, and dependent services wait
