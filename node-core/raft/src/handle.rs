@@ -23,6 +23,7 @@ use super::{
     ConsensusError, MembershipSnapshot, ProposeError, QuarantineError, RaftGroup, RaftGroupId,
     RaftStoreFault, RaftTransport, RecoveryError, VoterThresholds,
     lifecycle::{ClusterContext, GroupFollower, NewGeneration, QuarantineRequest},
+    version_gate::{VersionGate, shares_log},
 };
 
 /// Capacity of the channel for `quarantine_store` requests.
@@ -66,7 +67,7 @@ impl ConsensusHandle {
         let follower = GroupFollower {
             folder: folder.clone(),
             me,
-            transport,
+            transport: Arc::new(VersionGate { transport, context: changes.clone() }),
             current: Arc::clone(&current),
             opened: opened.clone(),
             thresholds: thresholds.subscribe(),
@@ -234,6 +235,9 @@ impl ConsensusHandle {
     /// Handles messages from another member.
     pub fn on_messages(&self, from: NodeId, messages: &[Bytes]) {
         let Some(group) = self.group() else { return };
+        if !shares_log(&self.context.borrow(), from) {
+            return;
+        }
 
         for message in messages {
             group.on_message(from, message);

@@ -29,6 +29,10 @@
 //!   vote.
 //! - **G10 Two disks.** A single voter confirms a change only once the learner has it on disk,
 //!   unless the learner is silent, or has stored nothing for ten seconds and is reported.
+//! - **G11 One meaning.** Messages pass only between members that have stated matching log
+//!   versions, so no member gets an entry that it would apply differently.
+//! - **G12 Redacted, so no voter.** An observer gets the log without the commands and the output of
+//!   jobs. Its store is replaced before its node votes or leads in another role.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes
 //! in `tests/cluster/{consensus,histories}.rs`.
@@ -52,6 +56,7 @@ mod packet;
 mod peer_client;
 mod proposal_numbers;
 mod recovery;
+mod redaction;
 mod replication;
 mod runtime;
 mod server;
@@ -61,6 +66,7 @@ mod state_machine;
 mod tests;
 mod timing;
 mod types;
+mod version_gate;
 mod view;
 
 pub use coordination::{

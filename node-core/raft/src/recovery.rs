@@ -62,6 +62,9 @@ pub enum RecoveryError {
         /// Member with the longer log.
         node: NodeId,
     },
+    /// A member is online, but has another log version. Its log may be the longest.
+    #[error("a computer has an incompatible version; update Covey on the older computers first")]
+    VersionRefused,
     /// The new group could not be written.
     #[error(transparent)]
     Store(#[from] ConsensusError),
@@ -158,6 +161,9 @@ impl RaftGroup {
         }
         if quorum.is_reached() {
             return Err(RecoveryError::HasQuorum);
+        }
+        if !self.membership.borrow().refused.is_empty() {
+            return Err(RecoveryError::VersionRefused);
         }
 
         // The recovery must run on the reachable member with the longest log, which loses least.

@@ -14,7 +14,7 @@ mod sysfs;
 
 use std::{path::Path, time::Duration};
 
-use covey_node_logic::node::Machine;
+use covey_node_logic::{message::LogVersion, node::Machine};
 use covey_os::volume;
 use covey_types::node_summary::{GpuReading, MachineLoad};
 use sysinfo::{CpuRefreshKind, MemoryRefreshKind, RefreshKind, System};
@@ -35,6 +35,17 @@ pub struct Sampler {
     sensors: Sensors,
 }
 
+/// Returns the log versions that a test gives a debug build, as `WRITES/APPLIES`.
+fn simulated_log_version() -> Option<LogVersion> {
+    if !cfg!(debug_assertions) {
+        return None;
+    }
+
+    let text = std::env::var("COVEY_TEST_LOG_VERSION").ok()?;
+    let (writes, applies) = text.split_once('/')?;
+    Some(LogVersion { writes: writes.parse().ok()?, applies: applies.parse().ok()? })
+}
+
 impl Sampler {
     /// Creates a sampler, and describes this machine.
     ///
@@ -50,6 +61,7 @@ impl Sampler {
 
         let machine = Machine {
             version: env!("CARGO_PKG_VERSION").to_owned(),
+            log: simulated_log_version().unwrap_or(LogVersion::CURRENT),
             os: std::env::consts::OS.to_owned(),
             arch: std::env::consts::ARCH.to_owned(),
             cpus: u16::try_from(system.cpus().len().max(1)).unwrap_or(u16::MAX),

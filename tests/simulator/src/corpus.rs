@@ -481,7 +481,7 @@ impl VariantAccess<'static> for Variant<'_, '_> {
 mod tests {
     use covey_cluster_logic::cluster_state::ProposalEntry;
     use covey_node_logic::{
-        message::{LobbyAnswer, LobbyRequest, Message, Publication},
+        message::{LobbyAnswer, LobbyRequest, LogVersion, Message, Publication},
         records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue},
     };
     use covey_types::wire;
@@ -509,5 +509,22 @@ mod tests {
         lobby_requests_of_all_versions_decode "request" LobbyRequest,
         lobby_responses_of_all_versions_decode "answer" LobbyAnswer,
         raft_entries_of_all_versions_decode "entry" ProposalEntry,
+    }
+
+    /// A new kind of entry, or a new field of one, adds lines to the corpus.
+    #[test]
+    fn new_log_entries_come_with_a_new_log_version() {
+        /// Number of different encodings of entries in each log version. Never change a number.
+        const ENCODINGS: [usize; 1] = [184];
+
+        let encodings = BTreeSet::from_iter(encodings("entry")).len();
+
+        let version = usize::from(LogVersion::CURRENT.applies);
+        assert_eq!(
+            (ENCODINGS.len(), ENCODINGS.last()),
+            (version, Some(&encodings)),
+            "raise `LogVersion::CURRENT.applies`, add a number here, and write the new entries \
+             only from the next release on: see docs/internals/wire-format.md"
+        );
     }
 }

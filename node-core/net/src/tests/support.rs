@@ -10,7 +10,9 @@ use std::{
 use bytes::Bytes;
 use covey_node_logic::{
     Input,
-    message::{DetectorMessage, Hello, LivenessVersion, LobbyAnswer, LobbyRequest, Message},
+    message::{
+        DetectorMessage, Hello, LivenessVersion, LobbyAnswer, LobbyRequest, LogVersion, Message,
+    },
 };
 use covey_types::{ClusterId, Incarnation, NodeId, Wall};
 use tokio::{
@@ -187,7 +189,8 @@ pub(super) async fn connected_pair() -> (Peer, Peer) {
 
 pub(super) fn heartbeat(seq: u64) -> Message {
     let version = LivenessVersion { incarnation: Incarnation(1), refuted: 0 };
-    Message::Detector(DetectorMessage::Heartbeat { version, seq, resuming: false })
+    let log = LogVersion::CURRENT;
+    Message::Detector(DetectorMessage::Heartbeat { version, seq, resuming: false, log })
 }
 
 pub(super) fn hello(name: &str) -> Hello {
@@ -200,6 +203,7 @@ pub(super) fn hello(name: &str) -> Hello {
         admits: true,
         version: "0.1.0".to_owned(),
         os: "linux".to_owned(),
+        log: LogVersion::CURRENT,
     }
 }
 

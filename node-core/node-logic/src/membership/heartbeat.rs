@@ -36,7 +36,7 @@ impl Membership {
             peer.on_echo_requested(now.at, seq);
         }
 
-        send(node, DetectorMessage::Heartbeat { version, seq, resuming }, out);
+        send(node, DetectorMessage::Heartbeat { version, seq, resuming, log: self.log }, out);
     }
 
     /// Handles a heartbeat, which clears all suspicion of its sender.

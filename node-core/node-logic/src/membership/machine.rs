@@ -20,7 +20,7 @@ use crate::{
     membership::{
         Health, Roster, peer::Peer, sleep::SleepState, views::PublishedViews, witness::WitnessLog,
     },
-    message::{DetectorMessage, LivenessVersion, Message},
+    message::{DetectorMessage, LivenessVersion, LogVersion, Message},
     outbox::{Effect, InternalEvent, Liveness, Outbox},
     records::PeerState,
 };
@@ -31,6 +31,8 @@ pub struct Membership {
     pub(super) me: NodeId,
     /// Liveness version of this node, which its heartbeats carry.
     pub(super) version: LivenessVersion,
+    /// Log versions of this node, which its heartbeats carry.
+    pub(crate) log: LogVersion,
     pub(super) peers: BTreeMap<NodeId, Peer>,
     /// Sequence number of the latest heartbeat of this node.
     pub(super) seq: u64,
@@ -73,6 +75,7 @@ impl Membership {
         Self {
             me,
             version: LivenessVersion { incarnation, refuted: 0 },
+            log: LogVersion::CURRENT,
             peers: BTreeMap::new(),
             seq: 0,
             heartbeat_at: now.at + HEARTBEAT_INTERVAL,
@@ -211,7 +214,12 @@ impl Membership {
         out: &mut Outbox,
     ) {
         match message {
-            DetectorMessage::Heartbeat { version, seq, resuming } => {
+            DetectorMessage::Heartbeat { version, seq, resuming, log } => {
+                if let Some(peer) = self.peers.get_mut(&from)
+                    && version >= peer.version
+                {
+                    peer.log = Some(log);
+                }
                 self.on_heartbeat(now, from, version, seq, resuming, out);
             }
             DetectorMessage::Echo { seq } => {

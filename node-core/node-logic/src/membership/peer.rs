@@ -17,7 +17,7 @@ use covey_types::{
 
 use crate::{
     membership::{PhiEstimator, loss::Absence},
-    message::LivenessVersion,
+    message::{LivenessVersion, LogVersion},
     records::PeerState,
 };
 
@@ -37,6 +37,8 @@ pub struct Peer {
     pub sleep_start: Option<(Incarnation, u64)>,
     /// `true` while the peer synchronizes after a resume from sleep.
     pub is_resuming: bool,
+    /// Log versions in the latest heartbeat; `None` before the first.
+    pub log: Option<LogVersion>,
     /// `true` while a connection exists.
     pub connected: bool,
     /// Number of heartbeats received in this incarnation.
@@ -96,6 +98,7 @@ impl Peer {
             left: None,
             sleep_start: None,
             is_resuming: false,
+            log: None,
             connected: false,
             heartbeats: 0,
             phi: PhiEstimator::default(),

@@ -7,6 +7,8 @@
 use covey_types::ids::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 
+use super::LogVersion;
+
 /// Message of the failure detector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DetectorMessage {
@@ -16,6 +18,8 @@ pub enum DetectorMessage {
         seq: u64,
         /// `true` while the sender synchronizes after a resume from sleep.
         resuming: bool,
+        #[serde(default)]
+        log: LogVersion,
     },
     /// Echo of the heartbeat `seq`, by which its sender measures the round trip.
     Echo { seq: u64 },

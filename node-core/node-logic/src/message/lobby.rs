@@ -12,6 +12,7 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::LogVersion;
 use crate::records::InviteId;
 
 /// Maximum number of addresses that are accepted for one node.
@@ -36,6 +37,8 @@ pub struct Hello {
     pub version: String,
     /// `linux`, `macos`, `windows`.
     pub os: String,
+    #[serde(default)]
+    pub log: LogVersion,
 }
 
 /// Random bytes contributed by one side.
@@ -181,8 +184,8 @@ pub enum Refusal {
     /// Unknown request.
     #[error("there is no such request")]
     NoRequest,
-    /// No common protocol version.
-    #[error("the versions are incompatible")]
+    /// No common version of the protocol or of the Raft log.
+    #[error("the versions of Covey are too far apart; update Covey on the older computer")]
     Version,
     /// Joiner in a cluster with further members, which it must leave first.
     #[error("this computer is in a cluster with other computers")]

@@ -10,8 +10,8 @@ use rand_chacha::{
 };
 
 use crate::message::{
-    DetectorMessage, Digest, GossipDelta, LivenessVersion, LobbyAnswer, LobbyRequest, Message,
-    NodeDigest, Publication, SeqRange, ShardDigest, SyncMessage,
+    DetectorMessage, Digest, GossipDelta, LivenessVersion, LobbyAnswer, LobbyRequest, LogVersion,
+    Message, NodeDigest, Publication, SeqRange, ShardDigest, SyncMessage,
 };
 
 #[test]
@@ -32,10 +32,13 @@ fn message_round_trips() {
 #[test]
 fn heartbeat_encoding_is_stable() {
     let version = LivenessVersion { incarnation: Incarnation(7), refuted: 2 };
+    let log = LogVersion::FIRST;
     let message =
-        Message::Detector(DetectorMessage::Heartbeat { version, seq: 300, resuming: true });
+        Message::Detector(DetectorMessage::Heartbeat { version, seq: 300, resuming: true, log });
 
-    assert_eq!(encode(&message), [VERSION, 1, 8, 1, 6, 2, 7, 2, 0xac, 2, 1]);
+    assert_eq!(encode(&message), [VERSION, 1, 11, 1, 9, 2, 7, 2, 0xac, 2, 1, 2, 1, 1]);
+    let without_log_version = [VERSION, 1, 8, 1, 6, 2, 7, 2, 0xac, 2, 1];
+    assert_eq!(decode(&without_log_version), Ok(message));
 }
 
 #[test]

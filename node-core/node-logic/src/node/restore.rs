@@ -18,7 +18,7 @@ use ed25519_dalek::SigningKey;
 
 use crate::{
     event_store::Retention,
-    message::SeqRange,
+    message::{LogVersion, SeqRange},
     pairing::PairingSettings,
     records::{LocalVariable, Profile, SharedWrite, Snapshot},
 };
@@ -81,6 +81,8 @@ pub struct StoredState {
 pub struct Machine {
     /// Version of Covey.
     pub version: String,
+    /// Versions of the Raft log that this build writes and applies.
+    pub log: LogVersion,
     /// `linux`, `macos`, `windows`.
     pub os: String,
     /// `x86_64`, `aarch64`.
@@ -110,6 +112,7 @@ impl Default for Machine {
     fn default() -> Self {
         Self {
             version: String::new(),
+            log: LogVersion::CURRENT,
             os: String::new(),
             arch: String::new(),
             cpus: 0,

@@ -95,6 +95,7 @@ impl Pairing {
     /// Records the hello of a joiner, and checks that this node may admit the joiner now.
     fn check_joiner(&mut self, now: Now, from: NodeId, peer_hello: &Hello) -> Result<(), Refusal> {
         self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello.clone());
+        self.check_version(peer_hello)?;
         self.check_may_admit(now, from)?;
         self.resolve_crossing_requests(now, from, peer_hello)
     }
@@ -354,12 +355,11 @@ impl Pairing {
         peer: NodeId,
     ) -> Result<(), Refusal> {
         self.check_may_admit(now, peer)?;
-        if self
-            .nearby
-            .get(peer)
-            .is_some_and(|neighbour| neighbour.hello.members > 1)
-        {
-            return Err(Refusal::Member);
+        if let Some(neighbour) = self.nearby.get(peer) {
+            self.check_version(&neighbour.hello)?;
+            if neighbour.hello.members > 1 {
+                return Err(Refusal::Member);
+            }
         }
 
         self.send(now, peer, PendingRequestKind::Offer(ticket), LobbyRequest::Offer);

@@ -23,7 +23,7 @@ use super::{
 use crate::{
     message::{
         Commitment, DiscoveryMethod, Hello, HostProof, LobbyAnswer, LobbyFailure, LobbyRequest,
-        Nonce, Refusal, sanitize_addresses,
+        LogVersion, Nonce, Refusal, sanitize_addresses,
     },
     outbox::{CommandError, CommandOutcome},
     records::InviteKey,
@@ -439,6 +439,12 @@ impl Pairing {
 
     /// Completes the transcript with the nonce of the host, and moves on to revealing.
     fn on_nonce(&mut self, now: Now, hello: Hello, host_nonce: Nonce) {
+        // A host that states no log version does not check ours either.
+        if let Err(reason) = self.check_version(&hello) {
+            self.end_join_request(now, OwnRequestPhase::Refused { reason });
+            return;
+        }
+
         let Some(attempt) = &mut self.attempt else { return };
         let hello = hello.sanitized();
 
@@ -547,7 +553,16 @@ impl Pairing {
             return;
         };
 
+        // A host that states no log version would accept an invite without a check.
         let host = attempt.host;
+        if let Some(neighbour) = self.nearby.get(host)
+            && neighbour.hello.log == LogVersion::FIRST
+            && let Err(reason) = self.check_version(&neighbour.hello)
+        {
+            self.end_join_request(now, OwnRequestPhase::Refused { reason });
+            return;
+        }
+
         let ticket = self.send(now, host, PendingRequestKind::Join, request);
         if let Some(attempt) = &mut self.attempt {
             attempt.in_flight = Some(ticket);

@@ -13,7 +13,7 @@ use covey_types::{
 };
 use ed25519_dalek::SigningKey;
 
-use crate::message::{Hello, Refusal};
+use crate::message::{Hello, LogVersion, Refusal};
 
 /// Identity of this node and its cluster, as provided by membership.
 #[derive(Clone)]
@@ -26,6 +26,7 @@ pub struct LocalIdentity {
     pub version: String,
     /// `linux`, `macos`, `windows`.
     pub os: String,
+    pub log: LogVersion,
     /// Proof of membership; names the cluster.
     pub certificate: Certificate,
     /// Private key of the node, which signs the certificates that it issues.
@@ -54,6 +55,7 @@ impl LocalIdentity {
             admits: self.admits(),
             version: self.version.clone(),
             os: self.os.clone(),
+            log: self.log,
         }
     }
 

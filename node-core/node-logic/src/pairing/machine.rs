@@ -281,6 +281,14 @@ impl Pairing {
             && !self.join_requests.admitted_recently()
     }
 
+    /// Refuses a node that could not share a Raft log with this one.
+    pub(super) fn check_version(&self, hello: &Hello) -> Result<(), Refusal> {
+        match &self.hello {
+            Some(own) if !own.log.matches(hello.log) => Err(Refusal::Version),
+            _ => Ok(()),
+        }
+    }
+
     pub(super) fn push(&mut self, output: PairingOutput) {
         self.outputs.push_back(output);
     }

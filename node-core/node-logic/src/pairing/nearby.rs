@@ -165,7 +165,7 @@ impl Nearby {
                 identity.members.contains(&node) || neighbour.hello.cluster == identity.cluster()
             });
             if !is_member {
-                views.push(neighbour.view(node));
+                views.push(neighbour.view(node, identity));
             }
         }
 
@@ -196,7 +196,7 @@ impl NearbyNode {
         self.retry_at = at + back_off + jitter;
     }
 
-    fn view(&self, node: NodeId) -> NearbyView {
+    fn view(&self, node: NodeId, identity: Option<&LocalIdentity>) -> NearbyView {
         NearbyView {
             node,
             name: self.hello.name.clone(),
@@ -209,6 +209,7 @@ impl NearbyNode {
             discovered_by: self.source,
             seen: self.seen.wall,
             offers: self.offers,
+            incompatible: identity.is_some_and(|identity| !identity.log.matches(self.hello.log)),
         }
     }
 }

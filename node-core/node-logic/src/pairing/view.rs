@@ -42,6 +42,10 @@ pub struct NearbyView {
     pub seen: Wall,
     /// Whether a user of the nearby node has asked this node to join its cluster.
     pub offers: bool,
+    /// `true` if the versions of Covey are too far apart for pairing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub incompatible: bool,
 }
 
 /// Join request of this node.

@@ -28,6 +28,10 @@ pub struct Profile {
     /// never read from a shared value, a start option or a backup.
     #[serde(default)]
     pub managed: bool,
+    /// Newest log version that a member has written while it shared the Raft log with this node;
+    /// zero if none was newer than this node's own.
+    #[serde(default)]
+    pub log_received: u16,
 }
 
 /// Home networks of a computer, and its absence from them.

@@ -43,6 +43,10 @@ pub struct MembershipSnapshot {
     pub alive: BTreeSet<NodeId>,
     /// Live members that have been silent for a moment, and may soon count as down.
     pub suspect: BTreeSet<NodeId>,
+    /// Members that have not stated a matching log version, other than the `refused` ones.
+    pub unchecked: BTreeSet<NodeId>,
+    /// Members that are online, but could apply the log differently. They are not `alive`.
+    pub refused: BTreeSet<NodeId>,
     /// Members that are portable computers. They vote only in a cluster without fixed ones.
     pub portable: BTreeSet<NodeId>,
     /// Set if this node founded the cluster.
@@ -479,7 +483,8 @@ impl VoterReconciler {
 
             let is_caught_up =
                 *id == group.id || matched_index(metrics, *id) + Self::MAX_LAG >= last_index;
-            if is_up && is_caught_up {
+            let has_whole_log = *id == group.id || !group.calls.redacted.lock().contains(id);
+            if is_up && is_caught_up && has_whole_log {
                 self.healthy_since.entry(*id).or_insert(now);
             } else {
                 self.healthy_since.remove(id);

@@ -73,7 +73,12 @@
               : `${osLabel(host.os)} · not paired yet`} · {FOUND_BY[host.discovered_by]} ·
             <span class="whole">{ago(host.seen, now)}</span>
           </span>
-          {#if asking.includes(host.node)}
+          {#if host.incompatible}
+            <span class="advice">
+              Its version of Covey, {host.version}, is too far from this one. Update the older
+              computer to pair them.
+            </span>
+          {:else if asking.includes(host.node)}
             <span class="advice">It waits for your answer.</span>
           {:else if alone && host.offers}
             <strong>{host.name} invites this computer</strong>

@@ -85,6 +85,7 @@ export const PROBLEM_GUIDES = {
   unreachable: "reference/network-ports.md#how-covey-checks-your-services-addresses",
   update_failed: "how-to/update-and-roll-back.md#if-the-update-fails",
   update_pending: "how-to/update-images.md",
+  version_refused: "how-to/update-covey.md#if-a-computer-is-too-old",
 } as const satisfies Record<ProblemKind, Guide>;
 
 /** Returns the guide of what a route shows. */

@@ -6,7 +6,7 @@ use covey_types::ids::Incarnation;
 
 use super::watcher::{ME, Watcher, liveness_version, peer};
 use crate::{
-    message::{DetectorMessage, LivenessVersion, Reachability},
+    message::{DetectorMessage, LivenessVersion, LogVersion, Reachability},
     outbox::DialFailure,
     records::PeerState,
 };
@@ -191,19 +191,20 @@ fn stale_confirmation_does_not_keep_a_peer_alive() {
 fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
     let mut watcher = Watcher::with_live_peers(2);
     let incarnation = Incarnation(5);
+    let log = LogVersion::CURRENT;
 
     watcher.receive(1, DetectorMessage::Sleep { incarnation, seq: 1_000 });
     for seq in 990..1_001 {
         watcher.receive(
             1,
-            DetectorMessage::Heartbeat { version: liveness_version(0), seq, resuming: false },
+            DetectorMessage::Heartbeat { version: liveness_version(0), seq, resuming: false, log },
         );
     }
     assert_eq!(watcher.state(1), PeerState::Sleeping);
     for seq in 1_001..1_003 {
         watcher.receive(
             1,
-            DetectorMessage::Heartbeat { version: liveness_version(0), seq, resuming: true },
+            DetectorMessage::Heartbeat { version: liveness_version(0), seq, resuming: true, log },
         );
     }
 

@@ -11,7 +11,7 @@ use covey_types::{
 
 use crate::{
     membership::{Membership, Peer},
-    message::{DetectorMessage, LivenessVersion, Message},
+    message::{DetectorMessage, LivenessVersion, LogVersion, Message},
     outbox::{Effect, InternalEvent, Outbox},
     records::PeerState,
 };
@@ -68,7 +68,8 @@ impl Watcher {
 
     pub(super) fn heartbeat(&mut self, from: u8, version: LivenessVersion) {
         self.seq += 1;
-        self.receive(from, DetectorMessage::Heartbeat { version, seq: self.seq, resuming: false });
+        let (seq, log) = (self.seq, LogVersion::CURRENT);
+        self.receive(from, DetectorMessage::Heartbeat { version, seq, resuming: false, log });
     }
 
     /// Advances the clock with punctual timers. Only the peers in `alive` send heartbeats.

@@ -9,7 +9,7 @@ use covey_types::{
 
 use super::world::{SECOND, World, id, key};
 use crate::{
-    message::{LobbyAnswer, LobbyRequest, Refusal},
+    message::{LobbyAnswer, LobbyRequest, LogVersion, Refusal},
     outbox::CommandError,
     pairing::{OwnRequestPhase, PairingSettings},
 };
@@ -26,6 +26,34 @@ fn members_of_one_cluster_meet() {
     assert!(world.nodes[0].met.contains(&second));
     assert!(world.nodes[1].met.contains(&first));
     assert!(world.nodes.iter().all(|node| node.pairing.view().nearby.is_empty()));
+}
+
+#[test]
+fn only_nodes_with_matching_log_versions_pair() {
+    let next = LogVersion { writes: 1, applies: 2 };
+    let after_next = LogVersion { writes: 2, applies: 3 };
+    let refused = OwnRequestPhase::Refused { reason: Refusal::Version };
+
+    for (joiner, host, phase) in [
+        (LogVersion::FIRST, next, OwnRequestPhase::Waiting),
+        (after_next, next, OwnRequestPhase::Waiting),
+        (LogVersion::FIRST, after_next, refused),
+        (after_next, LogVersion::FIRST, refused),
+    ] {
+        let mut world = World::new(1, 2, &PairingSettings::default());
+        for (node, log) in [host, joiner].into_iter().enumerate() {
+            world.nodes[node].identity.log = log;
+            world.update_identity(node);
+        }
+        world.discover_all(SECOND);
+        world.run(3 * SECOND);
+
+        world.ask(1, 0);
+        world.run(3 * SECOND);
+
+        assert_eq!(world.phase(1), Some(phase), "{joiner:?} asks {host:?}");
+        assert_eq!(world.nodes[0].pairing.view().nearby[0].incompatible, phase == refused);
+    }
 }
 
 #[test]

@@ -15,11 +15,11 @@ use crate::{
 fn accepted_stranger_is_a_member_within_a_second() {
     let mut world = with_pending_request(1);
 
-    world.accept(0, 1, Role::Operator);
+    world.accept(0, 1, Role::Admin);
     world.run(SECOND);
 
     assert_eq!(world.clusters().len(), 1);
-    assert_eq!(world.role(1), Role::Operator);
+    assert_eq!(world.role(1), Role::Admin);
     assert_eq!(world.nodes[0].replies, [Ok(crate::outbox::CommandOutcome::Done)]);
     assert!(world.nodes[0].pairing.view().requests.is_empty());
     assert_eq!(world.phase(1), None);

@@ -19,14 +19,14 @@ const HOUR: Duration = Duration::from_hours(1);
 #[test]
 fn invite_admits_without_a_person_and_once() {
     let mut world = discovered_world(1, 3);
-    let secret = world.invite(0, Role::Operator, HOUR);
+    let secret = world.invite(0, Role::Admin, HOUR);
 
     world.use_invite(1, 0, secret);
     world.run(SECOND);
     world.use_invite(2, 0, secret);
     world.run(SECOND);
 
-    assert_eq!(world.role(1), Role::Operator);
+    assert_eq!(world.role(1), Role::Admin);
     assert_eq!(world.nodes[0].identity.members.len(), 2);
     assert_eq!(world.phase(2), REFUSED);
     assert!(world.nodes[0].pairing.view().invites.is_empty());

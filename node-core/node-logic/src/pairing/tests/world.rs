@@ -16,8 +16,8 @@ use rand_chacha::{
 
 use crate::{
     message::{
-        DiscoveredNode, DiscoveryMethod, HostProof, LobbyAnswer, LobbyFailure, LobbyRequest, Nonce,
-        Referral,
+        DiscoveredNode, DiscoveryMethod, HostProof, LobbyAnswer, LobbyFailure, LobbyRequest,
+        LogVersion, Nonce, Referral,
     },
     outbox::{CommandError, CommandOutcome},
     pairing::{LocalIdentity, Pairing, PairingOutput, PairingSettings},
@@ -560,6 +560,7 @@ pub(super) fn lone_identity(number: u8, founded: Wall) -> LocalIdentity {
         founded,
         version: String::from("0.1.0"),
         os: String::from("linux"),
+        log: LogVersion::CURRENT,
         certificate: Certificate::for_founder(&cluster_key, id(number), founded),
         key: key(number),
         addresses: vec![format!("/memory/{number}")],

@@ -55,12 +55,23 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
     }
 
     let incompatible = incompatible_nodes(facts);
-    if !incompatible.is_empty() {
-        let incompatible_lines = incompatible
-            .iter()
-            .map(|node| format!("{} has an incompatible version.", facts.name(*node)));
+    let mut incompatible_lines: Vec<String> = incompatible
+        .iter()
+        .map(|node| format!("{} has an incompatible version.", facts.name(*node)))
+        .collect();
+    for problem in &facts.views.status.problems {
+        if problem.kind == ProblemKind::VersionRefused {
+            incompatible_lines.push(format!("{}.", problem.text));
+        }
+    }
+    if !incompatible_lines.is_empty() {
         return CheckView::new(kind, Verdict::Fail, "A computer has an incompatible version")
-            .with_evidence(incompatible_lines.chain(differing_lines).chain([own_line]))
+            .with_evidence(
+                incompatible_lines
+                    .into_iter()
+                    .chain(differing_lines)
+                    .chain([own_line]),
+            )
             .with_fix("Update Covey on the computer with the older version.");
     }
 
@@ -106,6 +117,9 @@ fn incompatible_nodes(facts: &DoctorFacts<'_>) -> Vec<NodeId> {
             nodes.push(peer.node);
         }
     }
+
+    let nearby = facts.views.pairing.nearby.iter();
+    nodes.extend(nearby.filter(|node| node.incompatible).map(|node| node.node));
 
     nodes.sort_unstable();
     nodes.dedup();
