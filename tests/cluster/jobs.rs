@@ -5,7 +5,7 @@ use std::{fs, path::Path, thread};
 
 use covey_cluster::{
     Cluster, Node,
-    api::{GetJob, JobSpec, ListJobs, RecoverGroup, RunJobs, TaskPhase},
+    api::{GetJob, JobSpec, ListJobs, RecoverGroup, RevokeMember, RunJobs, TaskPhase},
     await_eq, await_ok, await_state, field, strings,
 };
 
@@ -92,11 +92,45 @@ fn observer_is_told_which_role_reads_a_long_output() {
     );
 }
 
+/// From its second job on, the chain is submitted by the computer on which it runs.
+#[test]
+fn chain_of_jobs_ends_with_the_rights_of_its_first_submitter() {
+    const LINK: &str = r#"[ "$1" = 2 ] || exec covey run -n -d --on a -- sh "$0" $(($1 + 1))
+        cd "$(dirname "$0")"
+        for step in policy removal; do
+            covey run -n --on a -- touch "$PWD/before-$step"
+            for _ in $(seq 600); do [ -e "$step" ] || sleep 0.1; done
+            covey run -n --on a -- true 2> refusal; mv refusal "after-$step"
+            for _ in $(seq 600); do [ -e reset ] || sleep 0.1; done
+        done"#;
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [a, b] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
+    let read = |name: &str| await_ok(name, || fs::read_to_string(folder.path().join(name)));
+    write("link", LINK);
+    shell(b, folder.path(), r#"covey run -n -d --on a -- sh "$PWD/link" 0"#);
+
+    read("before-policy");
+    a.cli_ok(&["node", "allow", "--programs", "own"]);
+    write("policy", "");
+    assert!(read("after-policy").contains("no longer accepts"), "{}", read("after-policy"));
+    a.cli_ok(&["node", "allow", "--programs", "cluster"]);
+    write("reset", "");
+
+    read("before-removal");
+    a.request(&RevokeMember { node: b.id(), lost: true, force: true });
+    write("removal", "");
+    assert!(read("after-removal").contains("no longer run jobs"), "{}", read("after-removal"));
+}
+
 /// A forced recovery writes a snapshot in which the job is running. The node restarts from that
 /// snapshot, and must not start the job a second time.
 #[test]
 fn job_does_not_begin_again_when_its_node_replays_the_log() {
-    let Some(mut cluster) = Cluster::of_admins(2) else {
+    let Some(mut cluster) = Cluster::new(2, 0) else {
         return;
     };
     let folder = tempfile::tempdir().unwrap();

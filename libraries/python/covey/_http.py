@@ -68,11 +68,11 @@ class Http(Connection):
         if self._address and self._token:
             return self._address, self._token
 
+        if not self._address and (endpoint := _program_endpoint()):
+            return endpoint
+
         folder = Path(self._address or _default_folder()).expanduser()
         try:
-            # A program that Covey has started acts with its own, limited rights.
-            if not self._address and (token := os.environ.get("COVEY_ACCESS_TOKEN")):
-                return (folder / "public/address").read_text(), token
             control = json.loads((folder / "control.json").read_bytes())
         except OSError as error:
             raise Error(
@@ -81,6 +81,30 @@ class Http(Connection):
                 "not_connected",
             ) from None
         return control["url"], control["token"]
+
+
+def _program_endpoint() -> tuple[str, str] | None:
+    """Returns the URL and the limited token of an agent or job; `None` if the user is acting."""
+    token = os.environ.get("COVEY_ACCESS_TOKEN")
+    if file := os.environ.get("COVEY_ADDRESS_FILE"):
+        # Covey sets neither variable, so the author of the program has chosen to act as the user.
+        if os.environ.get("COVEY_HOME") or os.environ.get("COVEY_PROFILE"):
+            return None
+        if not token:
+            raise Error(
+                "An agent or job acts only with its own COVEY_ACCESS_TOKEN. To act as the user who "
+                "runs Covey, name Covey's data folder: covey.connect(FOLDER).",
+                "not_connected",
+            )
+    elif not token:
+        return None
+
+    path = Path(file) if file else _default_folder().expanduser() / "public/address"
+    try:
+        return path.read_text(), token
+    except OSError as error:
+        message = f"Covey's address isn't in {path} ({error.strerror})."
+        raise Error(message, "not_connected") from None
 
 
 def _default_folder() -> Path:

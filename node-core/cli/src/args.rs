@@ -5,19 +5,16 @@
 //! computer a command addresses: the node of a profile, of a data folder, or of the headless
 //! package.
 
-use std::{
-    env,
-    path::{Path, PathBuf},
-};
+use std::{env, path::PathBuf};
 
 use clap::{Args, Command, Parser, Subcommand, ValueEnum};
 use covey_node::{StartOptions, base::options::OptionsError};
-use covey_os::profile::{DEFAULT_PROFILE, ProfileError};
+use covey_os::profile::{DEFAULT_PROFILE, ProfileError, address_file};
 use covey_runner::HostConfig;
 use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};
-use super::{CliResult, client::Client, find_node, package};
+use super::{CliError, CliResult, client::Client, find_node, package};
 
 mod address;
 mod adopt;
@@ -167,6 +164,7 @@ pub(super) struct NodeSelector {
 impl NodeSelector {
     /// Returns the options for a command that writes to the data folder itself.
     pub(super) fn options(&self) -> CliResult<StartOptions> {
+        self.check_may_act_as_user()?;
         if self.selects_package() {
             return Err(package::refusal());
         }
@@ -184,11 +182,12 @@ impl NodeSelector {
     }
 
     fn stated_folder(&self) -> Option<PathBuf> {
-        self.folder(env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from))
+        self.folder(path_from_env("COVEY_HOME"))
     }
 
     fn stated_profile(&self) -> Option<String> {
-        self.profile.clone().or_else(|| env::var("COVEY_PROFILE").ok())
+        let from_env = || env::var("COVEY_PROFILE").ok().filter(|name| !name.is_empty());
+        self.profile.clone().or_else(from_env)
     }
 
     /// Returns the selected profile; `None` if a data folder is selected instead.
@@ -223,6 +222,7 @@ impl NodeSelector {
     }
 
     pub(super) fn data_folder(&self) -> CliResult<PathBuf> {
+        self.check_may_act_as_user()?;
         if self.selects_package() {
             package::data_folder()
         } else {
@@ -230,25 +230,51 @@ impl NodeSelector {
         }
     }
 
-    /// Returns a client of the node, which must be running. In an agent or job of that node, the
-    /// client has the rights of this program.
+    /// Returns a client of the node, which must be running. In an agent or job, the client has the
+    /// rights of that program, unless its author has selected a node.
     pub(super) fn client(&self) -> CliResult<Client> {
-        if let Some(home) = env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from)
-            && let Ok(token) = env::var(HostConfig::TOKEN_VARIABLE)
-            && self.selects(&home)
-        {
-            return Client::of_program(&home, token);
+        let token = env::var(HostConfig::TOKEN_VARIABLE)
+            .ok()
+            .filter(|token| !token.is_empty());
+        let has_option = self.data.is_some() || self.profile.is_some();
+
+        match (token, self.address_file_of_program()) {
+            (Some(token), Some(file)) => Client::of_program(&file, token),
+            // A token without an address file belongs to the node that the variables select.
+            (Some(token), None) if !has_option && !is_in_program() => {
+                Client::of_program(&address_file(&self.data_folder()?), token)
+            }
+            _ => Client::find(&self.data_folder()?),
+        }
+    }
+
+    /// Returns the address file of the node that started this program; `None` outside of programs,
+    /// or if a node is selected.
+    fn address_file_of_program(&self) -> Option<PathBuf> {
+        let is_node_stated = self.stated_folder().is_some() || self.stated_profile().is_some();
+        path_from_env(HostConfig::ADDRESS_VARIABLE).filter(|_| !is_node_stated)
+    }
+
+    /// Keeps an agent or job from falling back to the default folder, which has the user's token.
+    pub(super) fn check_may_act_as_user(&self) -> CliResult<()> {
+        if self.address_file_of_program().is_none() {
+            return Ok(());
         }
 
-        Client::find(&self.data_folder()?)
+        Err(CliError::Failed(
+            "an agent or job acts only with its own COVEY_ACCESS_TOKEN. To act as the user who \
+             runs Covey, name Covey's data folder: `covey --data FOLDER`"
+                .to_owned(),
+        ))
     }
+}
 
-    /// Returns `true` if the selected data folder is `home`, the folder in the environment.
-    fn selects(&self, home: &Path) -> bool {
-        // `data_folder` comes last because it reads the settings, which a program may be unable to.
-        let folder = self.folder(Some(home.to_owned())).or_else(|| self.data_folder().ok());
-        folder.is_some_and(|folder| folder.canonicalize().ok() == home.canonicalize().ok())
-    }
+fn is_in_program() -> bool {
+    path_from_env(HostConfig::ADDRESS_VARIABLE).is_some()
+}
+
+fn path_from_env(name: &str) -> Option<PathBuf> {
+    env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from)
 }
 
 #[derive(Debug, Subcommand)]
@@ -299,8 +325,7 @@ pub(super) enum Verb {
         /// The six-digit code, or the other computer's name or id
         #[arg(value_name = "CODE")]
         node: String,
-        /// What the new computer may do. Default: admin for your second computer, and operator for
-        /// later ones
+        /// What the new computer may do. Default: admin
         #[arg(long, value_parser = choice::<Role>(ROLES))]
         role: Option<Role>,
     },

@@ -31,7 +31,7 @@ use covey_node::{
     endpoints::http::{StoredTree, streamed},
 };
 use covey_os::{
-    entropy, profile,
+    entropy,
     task::{TaskSet, spawn_blocking},
 };
 use covey_types::{Name, ids::hex};
@@ -119,23 +119,20 @@ impl Client {
     }
 
     /// Returns a client for a `covey` command that an agent or job has started. `token` is the
-    /// access token that the node gave to that agent or job.
+    /// access token that the node gave to that agent or job, and `address_file` has the node's URL.
     ///
     /// Waits for the address, because a node starts its agents before it opens its endpoint.
-    pub(super) fn of_program(data: &Path, token: String) -> CliResult<Self> {
+    pub(super) fn of_program(address_file: &Path, token: String) -> CliResult<Self> {
         /// Interval of the attempts to read the address; the endpoint opens within milliseconds.
         const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-        let folder = data.display().to_string();
+        let folder = address_file.parent().unwrap_or(address_file).display().to_string();
         let deadline = Instant::now() + PROOF_TIMEOUT;
         let url = loop {
-            match fs::read_to_string(profile::address_file(data)) {
+            match fs::read_to_string(address_file) {
                 Ok(url) => break url,
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
-                    return Err(CliError::Io {
-                        what: "read Covey's address from its data folder",
-                        source,
-                    });
+                    return Err(CliError::Io { what: "read Covey's address", source });
                 }
                 Err(_) if Instant::now() >= deadline => return Err(stopped_node_error(folder)),
                 Err(_) => thread::sleep(RETRY_INTERVAL),

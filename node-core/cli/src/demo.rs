@@ -55,7 +55,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: DemoArgs) -> C
         // Users don't type these: the demo runs `covey demo process ROLE` for its own programs.
         Some(DemoVerb::Process(process)) => match process {
             DemoProcess::Computer { folder, name } => computer::run_node(&folder, name).await,
-            DemoProcess::Guestbook => guestbook::serve().await,
+            DemoProcess::Guestbook => guestbook::serve(&selector.client()?).await,
             DemoProcess::Cafe { role } => Box::pin(cafe::run(&role)).await,
             DemoProcess::Primes => {
                 primes::count(out).await;

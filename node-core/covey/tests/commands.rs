@@ -159,7 +159,8 @@ fn command_in_a_confined_agent_is_confined() {
         return;
     }
     node.run_ok(&["start", "idle", "--confine", "--", "sleep", "1000"]);
-    let script = r#"touch own && ls; cat "$COVEY_HOME/control.json" || echo denied"#;
+    let script =
+        r#"touch own && ls; cat "${COVEY_ADDRESS_FILE%/*}/../control.json" || echo denied"#;
 
     assert_eq!(node.run_ok(&["exec", "-n", "idle", "sh", "-c", script]), "own\ndenied\n");
 }
@@ -216,6 +217,42 @@ fn job_cannot_act_as_the_user_of_its_node() {
     assert_eq!(stdout, "1\n".repeat(5));
     let events = node.run_ok(&["--json", "api", "event.query", "{}"]);
     assert!(events.contains("job/1") && events.contains("invite.create"), "{events}");
+}
+
+/// The default folder leads to the node, so a client that fell back to it would act as the user.
+#[test]
+fn program_acts_as_the_user_only_if_it_names_the_folder() {
+    let mut node = Node::start("UTC");
+    let script = r#"mkdir -p home/.local/share/covey
+        ln -s "$COVEY_HOME" home/.local/share/covey/default
+        cat > try <<'END'
+            export XDG_DATA_HOME=$1
+            try() { "$@" 2>&1 | grep -oE -m1 'covey://join|may not use|only with its own'; }
+            both() {
+                try covey api invite.create '{"role":"observer"}'
+                try python3 -c 'import covey._connection as c
+print(c.current().request("invite.create", {"role": "observer"}))'
+            }
+            env | grep -c ^COVEY_HOME
+            both
+            (unset COVEY_ACCESS_TOKEN; both; try covey node store refill)
+            (export COVEY_HOME=$2; both)
+            try covey --data "$2" api invite.create '{"role":"observer"}'
+END
+        try="sh $PWD/try $PWD/home/.local/share $COVEY_HOME"
+        covey run -n -- $try
+        covey start idle -- sleep 1000 > /dev/null
+        covey exec -n idle $try"#;
+    // Programs have to find the node at its new port.
+    node.restart();
+
+    let stdout = node.shell(script);
+
+    let expected = [("0", 1), ("may not use", 2), ("only with its own", 3), ("covey://join", 3)];
+    let expected = expected
+        .map(|(line, count)| format!("{line}\n").repeat(count))
+        .concat();
+    assert_eq!(stdout, expected.repeat(2));
 }
 
 #[test]
@@ -288,7 +325,7 @@ fn confined_job_reaches_only_its_own_and_stated_paths() {
         covey ls > /dev/null && echo covey
         touch "$0/in/new" && echo write
         cat "$0/key" && echo key
-        cat "$COVEY_HOME/control.json" && echo token
+        cat "${COVEY_ADDRESS_FILE%/*}/../control.json" && echo token
         cat "/proc/$PPID/cmdline" && echo process
         cat "/proc/$PPID/root$0/key" && echo root
         kill -0 $PPID && echo signal
@@ -331,7 +368,8 @@ fn confined_agent_keeps_data_and_its_variables_do_not_reach_the_guard() {
     let output = format!("LD_DEBUG_OUTPUT={}/linker", folder.path().display());
     let options =
         ["--wait", "0s", "--keep-data", "--confine", "-e", "LD_DEBUG=statistics", "-e", &output];
-    let script = r#"touch "$COVEY_DATA/own" && ! ls "$COVEY_HOME" && echo "kept $LD_DEBUG"
+    let script = r#"touch "$COVEY_DATA/own" && ! ls "${COVEY_ADDRESS_FILE%/*}/.." &&
+            echo "kept $LD_DEBUG"
         exec sleep 1000"#;
 
     node.run_ok(&[&["start", "probe"][..], &options, &["--", "sh", "-c", script]].concat());

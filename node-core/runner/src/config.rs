@@ -10,7 +10,7 @@ use crate::{node_api::NodeApi, process_guard::GuardProgram};
 /// Configuration of a host.
 #[derive(Clone, Debug)]
 pub struct HostConfig {
-    /// Data folder of the node; see [`Self::HOME_VARIABLE`].
+    /// Data folder of the node.
     pub home: PathBuf,
     /// Parent folder of the agents' working folders; holds nothing else.
     pub work_dir: PathBuf,
@@ -31,10 +31,10 @@ pub struct HostConfig {
 }
 
 impl HostConfig {
-    /// Environment variable with the data folder of the node. The `covey` command uses it to find
-    /// the node when an agent runs that command.
-    pub const HOME_VARIABLE: &str = "COVEY_HOME";
-    /// Environment variable with the access token of a program, which the `covey` command prefers
-    /// to the token of the node.
+    /// Environment variable with the path of the file that holds the URL of the node. The URL
+    /// itself is unknown when the first agents start. The variable also tells clients that they
+    /// run inside a program, where they must not look for the token of the user.
+    pub const ADDRESS_VARIABLE: &str = "COVEY_ADDRESS_FILE";
+    /// Environment variable with the access token of a program.
     pub const TOKEN_VARIABLE: &str = "COVEY_ACCESS_TOKEN";
 }

@@ -31,6 +31,8 @@ pub struct JobIdentity {
     pub id: u64,
     /// Node that submitted the job.
     pub submitter: NodeId,
+    /// Nodes that submitted the jobs from which this job descends.
+    pub ancestors: BTreeSet<NodeId>,
     /// Secrets that the program gets as environment variables; the output masks them.
     pub secrets: Vec<SecretName>,
     /// Restriction of the job to its own and its declared folders; `None` if it is unconfined.
@@ -41,17 +43,29 @@ pub struct JobIdentity {
 }
 
 impl JobIdentity {
+    /// Environment variable with the [`Self::ancestors`], separated by commas. A variable is signed
+    /// with the job, and passes through nodes that would refuse an unknown field.
+    pub const ANCESTORS_VARIABLE: &str = "COVEY_JOB_ANCESTORS";
+
     /// Creates the identity of a job that is about to run.
     #[must_use]
     pub fn new(id: u64, submitter: NodeId, spec: &JobSpec) -> Self {
+        let ancestors = spec.env.get(Self::ANCESTORS_VARIABLE).map_or("", String::as_str);
         Self {
             id,
             submitter,
+            ancestors: ancestors.split(',').filter_map(|node| node.parse().ok()).collect(),
             secrets: spec.secrets.clone(),
             confinement: spec.confinement.clone(),
             children: Mutex::default(),
             has_ended: AtomicBool::new(false),
         }
+    }
+
+    /// Returns the submitters of this job and of its ancestors.
+    #[must_use]
+    pub fn submitters(&self) -> BTreeSet<NodeId> {
+        self.ancestors.iter().copied().chain([self.submitter]).collect()
     }
 
     /// Records that this job has submitted `jobs`.

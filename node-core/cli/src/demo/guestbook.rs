@@ -18,8 +18,8 @@ use axum::{
     response::{Html, IntoResponse as _, Redirect, Response},
     routing::get,
 };
+use covey_node::control::ListNodes;
 use covey_os::task::TaskSet;
-use covey_runner::HostConfig;
 use covey_types::agent::DataFolder;
 use http_body_util::BodyExt as _;
 use hyper::{HeaderMap, Method, Request, StatusCode, header};
@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 
 use super::{cannot, http};
-use crate::{CliError, CliResult};
+use crate::{CliError, CliResult, client::Client};
 
 /// Name of the agent.
 pub(super) const NAME: &str = "guestbook";
@@ -115,12 +115,12 @@ fn disk_error(error: &io::Error) -> (StatusCode, String) {
 }
 
 /// Serves the guest book. One of the demo's nodes runs this as an agent.
-pub(super) async fn serve() -> CliResult<()> {
-    // The node's data folder is named after its computer, which tells us where we are running.
-    let home = PathBuf::from(variable(HostConfig::HOME_VARIABLE)?);
+pub(super) async fn serve(node: &Client) -> CliResult<()> {
+    let computers = node.request(&ListNodes {}).await?;
+    let this_computer = computers.into_iter().find(|computer| computer.this);
     let file = BookFile {
         path: PathBuf::from(variable(DataFolder::VARIABLE)?).join("entries.jsonl"),
-        computer: home.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        computer: this_computer.map(|computer| computer.name).unwrap_or_default(),
     };
 
     // Appending nothing creates the file if it is missing, so that an empty book can be read.

@@ -67,29 +67,27 @@ impl Caller {
     ///
     /// This node submits the children in its own name, so they run with this node's rights. Without
     /// the check, a job from another computer could keep starting jobs after that computer has lost
-    /// its role, or after this node has stopped accepting its jobs.
+    /// its role, or after this node has stopped accepting its jobs. The same holds for every
+    /// computer that submitted an ancestor of the job.
     pub(crate) async fn check_submitter(&self) -> ApiResult<()> {
         let Some(job) = self.job() else { return Ok(()) };
         let views = self.view_now().await?;
 
-        let submitter = match views.nodes.iter().find(|node| node.id == job.submitter) {
-            Some(node) if node.role >= Role::Operator => node,
-            _ => {
+        let policy = views.nodes.iter().find(|node| node.this).map(|node| node.programs);
+
+        for id in job.submitters() {
+            let submitter = views.nodes.iter().find(|node| node.id == id);
+            let Some(submitter) = submitter.filter(|node| node.role == Role::Admin) else {
                 let reason = "The computer that started this job may no longer run jobs";
                 return Err(refusal(reason.to_owned()));
+            };
+
+            if !submitter.this && !policy.is_some_and(|policy| accepts_foreign(policy, job)) {
+                let reason = "This computer no longer accepts such jobs of other computers";
+                return Err(refusal(reason.to_owned()));
             }
-        };
-        if submitter.this {
-            return Ok(());
         }
-
-        if let Some(this_node) = views.nodes.iter().find(|node| node.this)
-            && accepts_foreign(this_node.programs, job)
-        {
-            return Ok(());
-        }
-
-        Err(refusal("This computer no longer accepts such jobs of other computers".to_owned()))
+        Ok(())
     }
 
     /// Validates a job that the caller submits, and limits it to the rights of the caller.
@@ -98,10 +96,19 @@ impl Caller {
             return Err(ErrorCode::BadArguments { reason: error.to_string() }.into());
         }
 
-        match self.job() {
-            Some(parent) => restrict_to_parent(parent, spec).map_err(refusal),
-            None => Ok(spec),
+        let Some(parent) = self.job() else { return Ok(spec) };
+        let mut spec = restrict_to_parent(parent, spec).map_err(refusal)?;
+
+        // This node is left out, because it becomes the submitter of the child.
+        let mut ancestors = parent.submitters();
+        ancestors.remove(&self.messages().node());
+        spec.env.remove(JobIdentity::ANCESTORS_VARIABLE);
+        if !ancestors.is_empty() {
+            let ids: Vec<String> = ancestors.iter().map(ToString::to_string).collect();
+            spec.env
+                .insert(JobIdentity::ANCESTORS_VARIABLE.to_owned(), ids.join(","));
         }
+        Ok(spec)
     }
 
     async fn record_refusal(&self, command: &str) {

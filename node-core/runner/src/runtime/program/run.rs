@@ -15,7 +15,10 @@ use std::{
     time::Duration,
 };
 
-use covey_os::task::{Task, spawn_blocking};
+use covey_os::{
+    profile,
+    task::{Task, spawn_blocking},
+};
 use covey_types::agent::{
     AgentSpec, ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio,
 };
@@ -430,7 +433,7 @@ fn command(
 }
 
 /// Creates the command that runs a program in its folder and in a separate process group. Its
-/// environment has only the inherited variables, and one with the path of the node's folder.
+/// environment has only the inherited variables, and one that leads to the node's address.
 pub(crate) fn isolated(
     programs: &RuntimeResources,
     prepared: &PreparedProgram,
@@ -442,7 +445,7 @@ pub(crate) fn isolated(
         .envs(default_variables())
         .envs(env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_inherited)))
         .envs(search_path().map(|folders| ("PATH", folders)))
-        .env(HostConfig::HOME_VARIABLE, &programs.home)
+        .env(HostConfig::ADDRESS_VARIABLE, profile::address_file(&programs.home))
         .current_dir(&prepared.folder)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
