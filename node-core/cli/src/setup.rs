@@ -41,6 +41,7 @@ const DOCKER_GROUP: &str = "docker";
 
 pub(super) async fn run(selector: &NodeSelector, out: &Out, mut args: SetupArgs) -> CliResult<()> {
     check_system()?;
+    selector.check_may_act_as_user()?;
     let profile = selector.profile_name().ok_or_else(|| {
         let text = "setup doesn't work with --data or COVEY_HOME; leave them out, or use --profile";
         CliError::Usage(text.to_owned())
@@ -61,6 +62,10 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, mut args: SetupArgs)
     let installation = Installation::of(&service, &args.variable)?;
     let mut plan = plan::of(&installation).await?;
     plan.steps.retain(|step| !args.without.contains(&step.part()));
+    if plan.steps.iter().any(|step| args.lacks_consent_to(step.part())) {
+        plan.steps.retain(|step| !args.lacks_consent_to(step.part()));
+        out.note("admins can't manage this computer; to let them, add `--with management`");
+    }
     for note in &plan.notes {
         out.note(note);
     }

@@ -69,7 +69,6 @@ fn status_begins_with_the_headline_and_the_problems() {
         cluster: ClusterId([2; 32]),
         cluster_name: "home".to_owned(),
         role: Role::Admin,
-        default_role: Role::Operator,
         version: "1".to_owned(),
         nodes_alive: 1,
         nodes_known: 3,
@@ -113,6 +112,22 @@ fn every_command_has_a_description() {
     }
 
     check(&Covey::command());
+}
+
+#[test]
+fn setup_without_questions_grants_management_only_if_it_is_named() {
+    use crate::args::{SetupPart, Verb};
+
+    let skips = |line: &str, part| match parse(line).unwrap().verb {
+        Verb::Setup(args) => args.lacks_consent_to(part),
+        verb => panic!("{verb:?}"),
+    };
+
+    assert!(skips("setup --yes", SetupPart::Management));
+    assert!(skips("setup --yes --invite", SetupPart::Management));
+    assert!(!skips("setup --yes --with management", SetupPart::Management));
+    assert!(!skips("setup --yes", SetupPart::Service));
+    assert!(!skips("setup", SetupPart::Management));
 }
 
 #[test]

@@ -31,7 +31,7 @@ done
 install_from_repository 3 covey
 exits 1 as_root 3 pgrep covey
 link=$(invite 1)
-quietly as_ann 2 "sudo covey setup --yes --join '$link'"
+quietly as_ann 2 "sudo covey setup --yes --with management --join '$link'"
 
 step "the window opens from its menu entry, joins, and adopts a stack on each server"
 # The driver gives up when the program that it has started exits.

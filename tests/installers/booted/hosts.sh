@@ -94,7 +94,9 @@ apt_get() { as_ann "$1" "sudo DEBIAN_FRONTEND=noninteractive apt-get -qq ${*:2}"
 quietly() { "$@" >output.log 2>&1 || { cat output.log >&2; return 1; }; }
 
 # invite N: sets the host up, and prints the link that it offers.
-invite() { quietly as_ann "$1" "sudo covey setup --yes --invite" && grep ^covey: output.log; }
+invite() {
+  quietly as_ann "$1" "sudo covey setup --yes --with management --invite" && grep ^covey: output.log
+}
 
 # covey N ARGUMENT…
 covey() { as_root "$1" covey "${@:2}" </dev/null; }

@@ -35,7 +35,9 @@ install_and_pair() {
   quietly as_ann 2 "echo '$link' | sudo covey setup --yes --join"
   eventually is_online 1 2
   prints "nothing to do" as_ann 1 "sudo covey setup"
-  prints "admins can manage" covey 2 node manage
+  prints "admins can manage" covey 1 node manage
+  # Management was not named on the second host.
+  prints "Let admins manage" as_ann 2 "sudo covey setup" </dev/null
 }
 
 adopt() {

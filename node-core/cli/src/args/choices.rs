@@ -25,13 +25,12 @@ where
 pub(crate) const ROLES: Choices = &[
     ("observer", "Sees computers, agents and events; can't change or run anything"),
     ("worker", "Runs agents and calls them"),
-    ("operator", "Starts, stops and moves agents"),
-    ("admin", "Adds and removes computers"),
+    ("admin", "Does everything: runs programs on the others, adds and removes computers"),
 ];
 
 pub(crate) const MCP_ACCESS: Choices = &[
     ("read", "Lists agents, and reads logs, events and the output of jobs"),
-    ("change", "Also starts, stops, moves and calls agents, and runs commands on all computers"),
+    ("change", "Also controls agents and runs any command, which gives it all your rights"),
 ];
 
 pub(crate) const MCP_ADVISERS: Choices = &[
@@ -41,7 +40,7 @@ pub(crate) const MCP_ADVISERS: Choices = &[
 
 pub(crate) const PROGRAMS: Choices = &[
     ("own", "Programs that you started on this computer"),
-    ("cluster", "Programs that any operator or admin of the cluster started"),
+    ("cluster", "Programs that any admin of the cluster started"),
     ("confined", "Yours, and others' containers and sandboxed programs that use no local paths"),
 ];
 

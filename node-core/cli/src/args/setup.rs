@@ -12,14 +12,18 @@ Examples:
   sudo covey setup
   sudo covey setup --invite                  on your first computer
   sudo covey setup --join                    on the next one, which asks for the link
-  sudo covey setup --yes --without management
+  sudo covey setup --yes --without address
+  sudo covey setup --yes --with management   also lets admins manage this computer
   sudo covey setup --undo";
 
 #[derive(Debug, Args)]
 pub(crate) struct SetupArgs {
-    /// Agree to every step
+    /// Agree to every step except management
     #[arg(short, long)]
     pub(crate) yes: bool,
+    /// With --yes: also agree to this step, which gives your admins root access here
+    #[arg(long, value_name = "STEP", requires = "yes", conflicts_with = "undo")]
+    pub(crate) with: Option<NamedSetupPart>,
     /// Leave these steps out, separated by commas
     #[arg(long, value_name = "STEPS", value_delimiter = ',')]
     pub(crate) without: Vec<SetupPart>,
@@ -37,6 +41,19 @@ pub(crate) struct SetupArgs {
     /// Variable of the service, as NAME=VALUE; `covey autostart` passes those of the shell
     #[arg(long, hide = true)]
     pub(crate) variable: Vec<String>,
+}
+
+impl SetupArgs {
+    /// Returns `true` if `--yes` passes over `part`, because the user has not named it.
+    pub(crate) fn lacks_consent_to(&self, part: SetupPart) -> bool {
+        self.yes && part == SetupPart::Management && self.with.is_none()
+    }
+}
+
+/// Step that `--yes` takes only if it is named.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum NamedSetupPart {
+    Management,
 }
 
 /// Pairing that follows the setup.
