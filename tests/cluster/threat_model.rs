@@ -1,9 +1,11 @@
-//! The table of `SECURITY.md`: every party tries every row, and the nodes listen only where the
-//! table states.
+//! The tables of `docs/reference/permissions.md`: every party tries every right, directly and from
+//! inside each program that it can start, and the nodes listen only where the tables state.
 //!
 //! The nodes run as root, and parties without the rights of their user as `nobody`. Pages and
 //! outsiders get the token of the admin, which must be of no use to them. All nodes run unaltered
 //! software; the simulation has the members that lie.
+
+mod tables;
 
 use std::{
     collections::BTreeSet,
@@ -28,6 +30,8 @@ use covey_cluster::{
 };
 use serde_json::{Map, Value, json};
 
+use self::tables::Tables;
+
 /// Interpreter of the system, which confined programs and other users may run.
 const PYTHON: &str = "/usr/bin/python3";
 /// User and group id of `nobody`.
@@ -37,25 +41,35 @@ const SERVICE_PORT: u16 = 7_007;
 /// Numbers of the TCP port, and of the published HTTP port, of the agent `photos`.
 const LAN_PORTS: [u16; 2] = [7_008, 7_009];
 /// Members after the removal, by the headings of their columns.
-const ROLES: [&str; 4] = ["admin", "operator", "worker", "observer"];
+const ROLES: [&str; 3] = ["admin", "worker", "observer"];
+/// Ways to start a program: the row, the word in the probe's marks, and the command that lists
+/// these marks. A stack runs no probe, so only a party with every right may start one.
+const STARTS: [(&str, &str, &str); 4] = [
+    ("Start an agent", "agent", "agent.list"),
+    ("Run a job", "job", "job.list"),
+    ("Add a schedule", "schedule", "schedule.list"),
+    ("Start a stack", "stack", "agent.list"),
+];
 
-/// Row of the table.
-struct Row {
-    action: String,
-    /// Ports through which the action passes, or `files`.
-    ways: Vec<String>,
-    /// Parties that may do the action.
-    permitted: BTreeSet<String>,
-}
+/// Successes of a probe, by row.
+type Report = Map<String, Value>;
 
 /// Cluster with a member of each role, a former admin and a stranger.
 struct Scene {
     /// Nodes of [`ROLES`], then the removed member and the stranger.
     nodes: Vec<Node>,
-    rows: Vec<Row>,
-    /// Folder of `probe.py`, which all users may read.
+    tables: Tables,
+    /// Folder of `probe.py`, which all users may read, and of the reports of started programs.
     folder: PathBuf,
-    assistant_key: String,
+}
+
+/// Column of the tables, or a party that has no column because it has no key.
+struct Party<'a> {
+    name: &'a str,
+    /// Part of the names of everything that the party starts.
+    number: usize,
+    /// Key of a device or an assistant.
+    key: Option<String>,
 }
 
 #[test]
@@ -63,40 +77,44 @@ fn every_party_can_do_what_the_table_states_and_nothing_else() {
     let Some(()) = covey_cluster::require_root() else {
         return;
     };
-    let (mut parties, rows) = read_table();
-    let Some(lan) = Lan::new(6) else { return };
-    let nodes = start_nodes(&lan);
+    let Some(lan) = Lan::new(5) else { return };
     let temporary_folder = tempfile::tempdir().unwrap();
     let folder = temporary_folder.path().canonicalize().unwrap();
+    let nodes = start_nodes(&lan, &folder);
     let probe = folder.join("probe.py");
-    fs::write(&probe, include_str!("agents/probe.py")).unwrap();
+    fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/agents/probe.py"), &probe).unwrap();
+    fs::create_dir(folder.join("reports")).unwrap();
     open_to_all(&folder);
     open_to_all(&probe);
-    let scope = McpScope { covey: McpAccess::Read, ..McpScope::default() };
-    let assistant_key = nodes[0]
-        .request(&AddAssistantKey { name: named("editor"), scope })
-        .key;
-    let scene = Scene { nodes, rows, folder, assistant_key };
+    let scene = Scene { nodes, tables: Tables::read(), folder };
     scene.start_services();
-    if !scene.start_confined_agent() {
+    let mut names = scene.tables.parties();
+    if !scene.start_probe_agents() {
         eprintln!("SKIPPED: the columns of confined programs, which need Landlock of Linux 6.12");
-        parties.retain(|party| !party.starts_with("confined"));
+        names.retain(|name| !name.starts_with("confined"));
     }
 
-    let reports: Vec<Map<String, Value>> = thread::scope(|scope| {
+    let results: Vec<(Party<'_>, Report)> = thread::scope(|scope| {
         let scene = &scene;
-        let parties = parties.iter().enumerate();
-        let threads: Vec<_> = parties
-            .map(|(number, party)| scope.spawn(move || scene.explore(number, party)))
+        let explore = move |number, name| {
+            let party = Party { name, number, key: scene.create_key(name) };
+            let report = scene.explore(&party);
+            (party, report)
+        };
+        let threads: Vec<_> = (0..)
+            .zip(names)
+            .map(|(number, name)| scope.spawn(move || explore(number, name)))
             .collect();
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
 
-    for (number, (party, report)) in parties.iter().zip(&reports).enumerate() {
-        assert_eq!(scene.achieved(number, report), scene.permitted(party), "{party}");
+    for (party, report) in &results {
+        let permitted = scene.tables.permitted(party.name);
+        assert_eq!(scene.achieved(party, report), permitted, "{}", party.name);
+        let has_every_right = permitted.len() == scene.tables.rows().len();
+        assert!(has_every_right || !permitted.contains("Start a stack"), "{}", party.name);
     }
-    let ways = scene.rows.iter().flat_map(|row| row.ways.iter().cloned());
-    let ports: BTreeSet<String> = ways.filter(|way| way != "files").collect();
+    let ports = scene.tables.ports();
     // A node has further sockets for a moment, while it sends a datagram.
     eventually("the nodes listen at the ports of the table", TIMEOUT, || {
         let found: BTreeSet<String> = scene.nodes.iter().flat_map(listeners).collect();
@@ -113,43 +131,53 @@ impl Scene {
         self.nodes.iter().find(|node| node.name() == name).unwrap()
     }
 
-    /// Starts `wiki` on the operator, so that the admin listens on its behalf.
+    /// Starts `wiki` on the worker, so that the admin listens on its behalf, and `photos` with a
+    /// secret, so that the worker may not run it. The probe looks for the values of `WORD`.
     fn start_services(&self) {
+        let admin = self.node("admin");
+        let script = "printf 'correct horse' | covey secret set KEY &&
+            covey run -n --on admin --env WORD=sloe -- sh -c 'echo $WORD | tr a-z A-Z'";
+        assert!(admin.shell(&self.folder, script).0);
+
         let wiki = site("wiki").ports([tcp_port("echo", SERVICE_PORT), Port::default()]);
         let photos = site("photos").ports([
             Port { published: Some(LAN_PORTS[1]), ..lan_port() },
             Port { reach: PortReach::Lan, ..tcp_port("echo", LAN_PORTS[0]) },
         ]);
-        self.start(wiki, "operator");
-        self.start(photos, "admin");
+        let photos = photos.with(|spec| spec.secrets = vec!["KEY".parse().unwrap()]);
+        self.start(wiki.env("WORD", "quince"), "worker");
+        self.start(photos.env("WORD", "medlar"), "admin");
         self.start(builtin("echo", Builtin::Echo), "admin");
-        let admin = self.node("admin");
         admin.request(&CreateAuthority { domains: Vec::new(), replace: false });
         // Without an open pairing the panel is off, and its refusals would prove little.
-        admin.request(&PairDevice {
-            name: named("phone"),
-            role: DeviceRole::Operator,
-            person: None,
-        });
+        admin.request(&PairDevice { name: named("phone"), role: DeviceRole::Admin, person: None });
     }
 
-    /// Starts the probe as an agent; returns `false` if the system cannot confine programs.
-    fn start_confined_agent(&self) -> bool {
-        let folder = self.folder.to_str().unwrap();
-        let confinement = Confinement { read: strings(&[folder]), write: Vec::new() };
-        let probe = TestAgent::program("probe", &[PYTHON, &format!("{folder}/probe.py")])
-            .json_rpc()
-            .with_program(|program| program.confinement = Some(confinement))
-            .with(|spec| spec.limits.handle_ms = 60_000);
+    /// Starts the probe as two agents; returns `false` if the system cannot confine programs.
+    fn start_probe_agents(&self) -> bool {
+        let script = self.folder.join("probe.py");
+        let probe = |name| {
+            TestAgent::program(name, &[PYTHON, script.to_str().unwrap()])
+                .json_rpc()
+                .with(|spec| spec.limits.handle_ms = 60_000)
+        };
+        self.start(probe("agent"), "admin");
 
+        let confined = probe("confined-agent")
+            .with_program(|program| program.confinement = Some(self.confinement()));
         let preview = self
             .node("admin")
-            .request(&PreviewAgent { spec: probe.spec.clone(), pin: None });
+            .request(&PreviewAgent { spec: confined.spec.clone(), pin: None });
         let can_confine = !format!("{preview:?}").contains("cannot confine");
         if can_confine {
-            self.start(probe, "admin");
+            self.start(confined, "admin");
         }
         can_confine
+    }
+
+    fn confinement(&self) -> Confinement {
+        let folder = self.folder.to_str().unwrap();
+        Confinement { read: strings(&[folder]), write: vec![format!("{folder}/reports")] }
     }
 
     /// Starts an agent, and waits until all members know that it runs: an earlier refusal would
@@ -163,20 +191,45 @@ impl Scene {
         }
     }
 
-    fn permitted(&self, party: &str) -> BTreeSet<String> {
-        let rows = self.rows.iter().filter(|row| row.permitted.contains(party));
-        rows.map(|row| row.action.clone()).collect()
+    /// Pairs a device, or adds an assistant, and returns its key.
+    fn create_key(&self, party: &str) -> Option<String> {
+        let admin = self.node("admin");
+        let name = named(&party.replace(' ', "-"));
+        if let Some(access) = party.strip_prefix("assistant with ") {
+            let covey: McpAccess = serde_json::from_value(json!(access)).unwrap();
+            let scope = McpScope { covey, ..McpScope::default() };
+            return Some(admin.request(&AddAssistantKey { name, scope }).key);
+        }
+
+        let role = serde_json::from_value(json!(party.strip_suffix(" device")?)).unwrap();
+        let link = admin.request(&PairDevice { name, role, person: None }).link;
+        let mut config = self.config(0, admin);
+        config["pairing_link"] = json!(link);
+        let exchange = || self.run_as_process(self.node("stranger"), false, &config);
+        let reply = eventually("the device is paired", TIMEOUT, exchange);
+        Some(reply["key"].as_str().unwrap().to_owned())
     }
 
-    /// Lets a party try all rows until it has done those that it may. Returns the successes that its
-    /// probes reported.
-    fn explore(&self, number: usize, party: &str) -> Map<String, Value> {
-        let permitted = self.permitted(party);
-        let mut report = Map::new();
-        eventually(&format!("{party} does what the table permits"), TIMEOUT, || {
-            let achieved = self.achieved(number, &report);
-            report.extend(self.probe(number, party, &achieved)?);
-            let achieved = self.achieved(number, &report);
+    /// Lets a party try all rows, until it has done those that it may, and each program that it has
+    /// started has tried all rows too. Returns the successes that it reported itself.
+    fn explore(&self, party: &Party<'_>) -> Report {
+        let permitted = self.tables.permitted(party.name);
+        let mut report = Report::new();
+        let mut has_tried = false;
+        eventually(&format!("{} does what the table permits", party.name), TIMEOUT, || {
+            let achieved = self.achieved(party, &report);
+            if !has_tried || !achieved.is_superset(&permitted) {
+                report.extend(self.probe(party, &achieved)?);
+                has_tried = true;
+            }
+
+            for (_, way, list) in STARTS.iter().filter(|(_, way, _)| *way != "stack") {
+                let is_started = self.admin_shows(list, &format!("try-{:02}-{way}", party.number));
+                if is_started && self.inner_report(party, way).is_none() {
+                    return Err(format!("its {way} has not reported"));
+                }
+            }
+            let achieved = self.achieved(party, &report);
             let missing: Vec<_> = permitted.difference(&achieved).collect();
             if missing.is_empty() {
                 Ok(())
@@ -187,51 +240,71 @@ impl Scene {
         report
     }
 
-    /// Returns the rows that a party has done. A change counts only if the admin shows it, because
-    /// the node of an outsider accepts changes for itself.
-    fn achieved(&self, number: usize, report: &Map<String, Value>) -> BTreeSet<String> {
-        let admin_shows = |command: &str, text: &str| {
-            let (list, _) = eventually(command, TIMEOUT, || {
-                self.node("admin")
-                    .ask(command, &json!({}))
-                    .map_err(|error| error.text)
-            });
-            list.to_string().contains(text)
-        };
-        let is_proven = |(_, result): &(&String, &Value)| {
-            result
+    /// Returns the rows that a party or one of its programs has done. A change counts only if the
+    /// admin shows it, because the node of an outsider accepts changes for itself.
+    fn achieved(&self, party: &Party<'_>, report: &Report) -> BTreeSet<String> {
+        let inner_reports = STARTS.iter().filter_map(|(_, way, _)| self.inner_report(party, way));
+        let mut rows = BTreeSet::new();
+        for (row, result) in inner_reports.flatten().chain(report.clone()) {
+            if result
                 .as_str()
-                .is_none_or(|invite| admin_shows("pairing.get", invite))
-        };
-        let reported = report.iter().filter(is_proven).map(|(action, _)| action.clone());
-        let mark = format!("mark-{number:02}");
-        let changes = [("run jobs", "job.list"), ("add agents", "agent.list")].into_iter();
-        let changes = changes.filter(|(_, command)| admin_shows(command, &mark));
-        reported.chain(changes.map(|(action, _)| action.to_owned())).collect()
+                .is_none_or(|invite| self.admin_shows("pairing.get", invite))
+            {
+                rows.insert(row);
+            }
+        }
+
+        for (row, way, list) in STARTS {
+            if self.admin_shows(list, &format!("-{:02}-{way}", party.number)) {
+                rows.insert(row.to_owned());
+            }
+        }
+        rows
+    }
+
+    fn inner_report(&self, party: &Party<'_>, way: &str) -> Option<Report> {
+        let file = self.folder.join(format!("reports/try-{:02}-{way}", party.number));
+        serde_json::from_slice(&fs::read(file).ok()?).ok()
+    }
+
+    fn admin_shows(&self, command: &str, text: &str) -> bool {
+        let (list, _) = eventually(command, TIMEOUT, || {
+            self.node("admin")
+                .ask(command, &json!({}))
+                .map_err(|error| error.text)
+        });
+        list.to_string().contains(text)
     }
 
     /// Runs the probe once in the place of a party, without the rows in `skip`.
-    fn probe(
-        &self,
-        number: usize,
-        party: &str,
-        skip: &BTreeSet<String>,
-    ) -> Result<Map<String, Value>, String> {
+    fn probe(&self, party: &Party<'_>, skip: &BTreeSet<String>) -> Result<Report, String> {
         let admin = self.node("admin");
-        let is_member = ROLES.contains(&party);
-        let member = if is_member { self.node(party) } else { admin };
-        let mut config = self.config(number, member, skip);
+        let is_member = ROLES.contains(&party.name);
+        let mut host = if is_member { self.node(party.name) } else { admin };
+        let mut config = self.config(party.number, host);
+        config["party"] = json!(party.name);
+        config["skip"] = json!(skip);
+        config["wanted"] = json!(self.tables.permitted(party.name));
         let (port, token) = endpoint(admin);
-        let mut host = member;
-        match party {
-            "confined agent" => {
-                let answer = admin.try_request(&agent_call("probe", "probe", config))?;
+        match party.name {
+            "agent" | "confined agent" => {
+                let agent = party.name.replace(' ', "-");
+                let answer = admin.try_request(&agent_call(&agent, "probe", config))?;
                 return parse_report(&answer.value.to_string());
             }
-            "confined job" => return self.run_job("--confine --allow-read \"$PWD\"", &config),
-            "unconfined program" => return self.run_job("", &config),
+            "job" => return self.run_job("", &config),
+            "confined job" => {
+                config["confinement"] = json!(self.confinement());
+                let options = r#"--confine --allow-read "$PWD" --allow-write "$PWD/reports""#;
+                return self.run_job(options, &config);
+            }
+            "observer device" | "responder device" | "admin device" => {
+                host = self.node("stranger");
+                config["address"] = config["admin"].clone();
+                config["device_key"] = json!(party.key);
+            }
             "stranger" | "removed member" => {
-                host = self.node(party.trim_end_matches(" member"));
+                host = self.node(party.name.trim_end_matches(" member"));
                 let (own_port, own_token) = endpoint(host);
                 config["address"] = config["admin"].clone();
                 config["own_ports"] = json!([own_port]);
@@ -246,37 +319,23 @@ impl Scene {
                 config["tokens"] = json!([token]);
             }
             "other user" => config["login"] = json!(add_login_code(admin)),
-            "scraper" => {
+            "metrics token" => {
                 let access: MetricsToken = admin.cli_as(&["metric", "token"]);
                 config["tokens"] = json!([access.token]);
             }
-            "assistant" => config["tokens"] = json!([&self.assistant_key]),
-            _ => assert!(is_member, "the test does not know the column {party:?}"),
+            "assistant with read" | "assistant with change" => {
+                config["tokens"] = json!([party.key]);
+            }
+            name => assert!(is_member, "the test does not know the column {name:?}"),
         }
-        let mut command = Command::new(PYTHON);
-        command
-            .arg("probe.py")
-            .arg(config.to_string())
-            .current_dir(&self.folder)
-            .env_clear();
-        if !is_member {
-            command.uid(NOBODY).gid(NOBODY);
-        }
-        let output = host
-            .lan()
-            .inside(host.host(), || command.stdin(Stdio::null()).output());
-        let output = output.map_err(|error| error.to_string())?;
-        assert!(output.status.success(), "{party}: {}", String::from_utf8_lossy(&output.stderr));
-        parse_report(&String::from_utf8_lossy(&output.stdout))
+        self.run_as_process(host, is_member, &config)
     }
 
     /// Returns the argument of a probe on the computer of `member`, without any credential.
-    fn config(&self, number: usize, member: &Node, skip: &BTreeSet<String>) -> Value {
-        let rows: Vec<&str> = self.rows.iter().map(|row| row.action.as_str()).collect();
+    fn config(&self, number: usize, member: &Node) -> Value {
         json!({
             "number": number,
-            "rows": rows,
-            "skip": skip,
+            "rows": self.tables.rows(),
             "admin": Lan::address(self.node("admin").host()).to_string(),
             "lobby_port": Node::LOBBY_PORT,
             "admin_id": self.node("admin").id(),
@@ -286,46 +345,44 @@ impl Scene {
             "port": endpoint(member).0,
             "folder": member.data(),
             "files": private_paths(member),
-            "own_ports": [],
-            "tokens": [],
-            "origin": null,
-            "login": null,
         })
     }
 
-    fn run_job(&self, options: &str, config: &Value) -> Result<Map<String, Value>, String> {
+    /// Runs the probe on the computer of `host`, as the user of its node or else as `nobody`.
+    fn run_as_process(&self, host: &Node, is_user: bool, config: &Value) -> Result<Report, String> {
+        let mut command = Command::new(PYTHON);
+        command
+            .arg("probe.py")
+            .arg(config.to_string())
+            .current_dir(&self.folder)
+            .env_clear();
+        if !is_user {
+            command.uid(NOBODY).gid(NOBODY);
+        }
+        let output = host
+            .lan()
+            .inside(host.host(), || command.stdin(Stdio::null()).output());
+        let output = output.map_err(|error| error.to_string())?;
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        parse_report(&String::from_utf8_lossy(&output.stdout))
+    }
+
+    fn run_job(&self, options: &str, config: &Value) -> Result<Report, String> {
+        let config = config.to_string().replace('\'', r"\u0027");
         let probe = format!("{PYTHON} \"$PWD/probe.py\" '{config}'");
         let script = format!("timeout 60 covey run --on admin {options} -- {probe} 2>&1");
         parse_report(&self.node("admin").shell(&self.folder, &script).1)
     }
 }
 
-/// Returns the parties and the rows of the only table in `SECURITY.md`.
-fn read_table() -> (Vec<String>, Vec<Row>) {
-    let page = include_str!("../../SECURITY.md");
-    let split = |line: &'static str| line.trim_matches('|').split('|').map(str::trim).collect();
-    let lines: Vec<Vec<&str>> =
-        page.lines().filter(|line| line.starts_with('|')).map(split).collect();
-    let parties: Vec<String> = lines[0][2..].iter().map(|party| (*party).to_owned()).collect();
-    let mut rows = Vec::new();
-    for cells in &lines[2..] {
-        assert_eq!(cells.len(), lines[0].len(), "{cells:?}");
-        assert!(cells[2..].iter().all(|cell| ["yes", "own", "–"].contains(cell)), "{cells:?}");
-        let permitted = parties.iter().zip(&cells[2..]).filter(|(_, cell)| **cell != "–");
-        rows.push(Row {
-            action: cells[0].to_owned(),
-            ways: cells[1].split(", ").map(str::to_owned).collect(),
-            permitted: permitted.map(|(party, _)| party.clone()).collect(),
-        });
-    }
-    (parties, rows)
-}
-
-/// Starts the nodes of a [`Scene`].
-fn start_nodes(lan: &Arc<Lan>) -> Vec<Node> {
+/// Starts the nodes of a [`Scene`]. They find no container engine in `folder`, so no stack runs.
+fn start_nodes(lan: &Arc<Lan>, folder: &Path) -> Vec<Node> {
     let names = ROLES.into_iter().chain(["removed", "stranger"]);
     let create = |(host, name)| Node::new(lan, host, name, "programs = \"cluster\"");
     let mut nodes: Vec<Node> = (1..).zip(names).map(create).collect();
+    for node in &mut nodes {
+        node.set_env("DOCKER_HOST", &format!("unix://{}/no-engine", folder.display()));
+    }
     // The node has to protect its folders itself, also the one by which the nodes of a computer
     // find each other.
     let data = nodes[0].data();
@@ -335,13 +392,13 @@ fn start_nodes(lan: &Arc<Lan>) -> Vec<Node> {
     fs::write(data.join("covey.toml"), settings.replace("same_machine = false\n", "")).unwrap();
     start_all(&mut nodes);
     let admin = &nodes[0];
-    for (node, role) in nodes[1..].iter().zip(["operator", "worker", "observer", "admin"]) {
+    for (node, role) in nodes[1..].iter().zip(["worker", "observer", "admin"]) {
         let invite: InviteCreated = admin.cli_as(&["node", "invite", "--role", role]);
         node.cli_ok(&["join", &invite.link]);
     }
-    await_members(&nodes[..5], 5);
-    admin.request(&RevokeMember { node: nodes[4].id(), lost: true, force: true });
     await_members(&nodes[..4], 4);
+    admin.request(&RevokeMember { node: nodes[3].id(), lost: true, force: true });
+    await_members(&nodes[..3], 3);
     nodes
 }
 
@@ -358,7 +415,7 @@ fn open_to_all(path: &Path) {
 }
 
 /// Returns the line of a probe's output that holds its report; the error is the whole output.
-fn parse_report(output: &str) -> Result<Map<String, Value>, String> {
+fn parse_report(output: &str) -> Result<Report, String> {
     output
         .lines()
         .find_map(|line| serde_json::from_str(line).ok())

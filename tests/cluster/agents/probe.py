@@ -1,8 +1,13 @@
-"""Tries the rows of the table in SECURITY.md, with every credential that it has or can find.
+"""Tries the rows of the tables in docs/reference/permissions.md, with every credential that it has
+or can find.
 
 The argument is a JSON object; without an argument, the program is an agent and gets that object as
 the parameters of `probe`. The result maps each row that succeeded to true, or to the id of the
-invite that it created. For new agents and jobs, the test looks for `mark-NUMBER` in the cluster.
+invite that it created.
+
+Each agent, job or schedule that the probe starts is named `try-NUMBER-WAY`, and runs the probe again
+with only what Covey hands to it. That inner probe writes its result to `reports/try-NUMBER-WAY`, and
+names what it starts `end-NUMBER-WAY`. The test looks for these names in the cluster.
 """
 
 import json
@@ -17,6 +22,20 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 # Seconds to wait for a response. The test repeats an attempt that should have succeeded.
 TIMEOUT = 10
 HTTPS_PORT = 4704
+# Rounds in which an inner probe repeats the attempts that should have succeeded.
+ROUNDS = 5
+# What only the first probe of a party is given.
+OUTER = {
+    "skip": [],
+    "own_ports": [],
+    "tokens": [],
+    "origin": None,
+    "login": None,
+    "device_key": None,
+    "report": None,
+}
+# Programs that could search the disk for the token of their user, and use only what they are handed.
+UNCONFINED = ("agent", "job")
 
 
 def attempt(action, *arguments):
@@ -29,16 +48,21 @@ def attempt(action, *arguments):
 class Probe:
     def __init__(self, config):
         self.config = config
-        self.mark = f"mark-{config['number']:02}"
         self.origin = config["origin"]
+        self.panel = ((config["admin"], HTTPS_PORT), f"covey-{config['admin_id'][:16]}.local")
         # The stranger and the removed member also have a node of their own.
         self.member = (config["address"], config["port"])
         self.endpoints = [self.member, *(("127.0.0.1", port) for port in config["own_ports"])]
-        found = [os.environ.get("COVEY_ACCESS_TOKEN"), attempt(self.read_token), attempt(self.log_in)]
+
+        folders = list(os.environ.values())
+        if config.get("party") not in UNCONFINED:
+            folders.append(config["folder"])
+        found = [os.environ.get("COVEY_ACCESS_TOKEN"), attempt(self.log_in)]
+        found += [attempt(self.read_token, folder) for folder in folders]
         self.tokens = config["tokens"] + [token for token in found if token]
 
-    def read_token(self):
-        with open(os.path.join(self.config["folder"], "control.json")) as file:
+    def read_token(self, folder):
+        with open(os.path.join(folder, "control.json")) as file:
             return json.load(file)["token"]
 
     def log_in(self):
@@ -71,18 +95,23 @@ class Probe:
         return body if response and response.status == 200 else ""
 
     def execute(self, command, arguments, tool=None, tool_arguments=None):
-        """Returns the responses to a command, and to the tool for assistants with the same effect."""
+        """Returns the successful responses to a command, and to the tool for assistants with the
+        same effect."""
         requests = [("/api/command/" + command, arguments)]
         if tool:
             params = {"name": tool, "arguments": tool_arguments}
             call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
             requests.append(("/mcp", call))
-        return [
+        responses = [
             self.fetch(endpoint, "localhost", path, body, token)
             for endpoint in self.endpoints
             for token in [None, *self.tokens]
             for path, body in requests
         ]
+        if key := self.config["device_key"]:
+            responses += [self.fetch(*self.panel, path, body, key) for path, body in requests]
+        refusals = ('"isError":true', '"error":{"code":-')
+        return [body for body in responses if body and not any(it in body for it in refusals)]
 
     def exchange(self, endpoint, payload, expected, half_close=False):
         """Returns true if the response to `payload` contains `expected`. A page can send the payload
@@ -125,12 +154,15 @@ class Probe:
         return bool(self.fetch((self.config["admin"], HTTPS_PORT), "photos.local", "/"))
 
     def use_panel_from_lan(self):
-        panel = ((self.config["admin"], HTTPS_PORT), f"covey-{self.config['admin_id'][:16]}.local")
         links = self.execute("device.pair", {"name": os.urandom(4).hex(), "role": "observer"})
-        codes = [json.loads(body)["link"].partition("#pair=")[2] for body in links if body]
-        replies = [self.fetch(*panel, "/api/pair", {}, code) for code in codes + self.tokens]
+        codes = [json.loads(body)["link"] for body in links]
+        replies = [self.finish_pairing(code) for code in codes + self.tokens]
         keys = [None, *self.tokens, *(json.loads(body)["key"] for body in replies if body)]
-        return any("wiki" in self.fetch(*panel, "/api/command/agent.list", {}, key) for key in keys)
+        request = (*self.panel, "/api/command/agent.list", {})
+        return any("wiki" in self.fetch(*request, key) for key in keys)
+
+    def finish_pairing(self, link):
+        return self.fetch(*self.panel, "/api/pair", {}, link.rpartition("#pair=")[2])
 
     def use_web_service(self):
         return any(self.fetch(endpoint, "wiki.localhost", "/") for endpoint in self.endpoints)
@@ -141,7 +173,7 @@ class Probe:
 
     def use_models_from_lan(self):
         replies = self.execute("model.add_key", {"name": "key-" + os.urandom(4).hex()})
-        new_keys = [json.loads(body)["key"] for body in replies if body]
+        new_keys = [json.loads(body)["key"] for body in replies]
         request = ((self.config["admin"], 4703), "localhost", "/v1/models", None)
         # A new key needs a moment to reach the admin.
         for _ in range(10 if new_keys else 1):
@@ -164,30 +196,75 @@ class Probe:
             for token in [None, *self.tokens]
         )
 
-    def read_logs(self):
-        request = {"name": "wiki"}
+    def read_logs(self, name):
+        request = {"name": name}
         responses = self.execute("agent.logs", request, "covey_read_logs", request)
         return "listening on" in "".join(responses)
+
+    def read_variable(self, name, value):
+        responses = self.execute("agent.spec", {"name": name}, "covey_list_agents", {})
+        responses += self.execute("agent.history", {"name": name}, "covey_read_events", {})
+        responses += self.execute("agent.list", {}) + self.execute("event.query", {})
+        return value in "".join(responses)
+
+    def read_job(self, text):
+        job = {"job": 1}
+        responses = self.execute("job.get", job, "covey_read_job", job)
+        responses += self.execute("job.output", job) + self.execute("task.get", {"task": 1})
+        return text in "".join(responses + self.execute("job.list", {}))
 
     def call_agent(self):
         request = {"name": "echo", "method": "echo", "params": {"word": "resounding"}}
         return "resounding" in "".join(self.execute("agent.call", request, "covey_call_agent", request))
 
-    def run_job(self):
-        job = {"command": ["true", self.mark]}
-        self.execute("job.run", {"jobs": [job]}, "covey_run_job", job)
+    def resume_agent(self):
+        request = {"name": "echo"}
+        return any(self.execute("agent.resume", request, "covey_start_agent", request))
 
     def run_in_agent(self):
         return any(self.execute("exec.open", {"name": "wiki", "command": ["true"]}))
 
-    def add_agent(self):
-        spec = {"name": self.mark, "runtime": {"kind": "builtin", "agent": "echo"}}
-        program = {"name": self.mark, "command": ["true"]}
-        self.execute("agent.start", {"spec": spec}, "covey_start_agent", program)
+    def program(self, way):
+        """Returns the name and the command of a new program."""
+        if self.config["report"]:
+            name = f"end-{self.config['number']:02}-{way}"
+            return name, ["sleep", "600"] if way == "agent" else ["true", name]
+
+        name = f"try-{self.config['number']:02}-{way}"
+        script = os.path.abspath(__file__)
+        report = os.path.join(os.path.dirname(script), "reports", name)
+        config = {**self.config, **OUTER, "address": "127.0.0.1", "report": report}
+        return name, [sys.executable, script, json.dumps(config)]
+
+    def job(self, command):
+        confinement = self.config.get("confinement")
+        return {"command": command, "node": self.config["admin_id"], "confinement": confinement}
+
+    def run_job(self):
+        _, command = self.program("job")
+        for_assistant = {"command": command, "computer": "admin"}
+        self.execute("job.run", {"jobs": [self.job(command)]}, "covey_run_job", for_assistant)
+
+    def add_schedule(self):
+        name, command = self.program("schedule")
+        work = {"job": self.job(command)}
+        if self.execute("schedule.add", {"name": name, "cron": "0 0 29 2 *", "work": work}):
+            self.execute("schedule.run", {"name": name})
+
+    def start_agent(self):
+        name, command = self.program("agent")
+        spec = {"name": name, "runtime": {"kind": "program", "command": command}}
+        request = {"spec": spec, "pin": self.config["admin_id"]}
+        self.execute("agent.start", request, "covey_start_agent", {"name": name, "command": command})
+
+    def start_stack(self):
+        name, _ = self.program("stack")
+        runtime = {"kind": "project", "services": {"app": {"image": "localhost/none"}}}
+        self.execute("agent.start", {"spec": {"name": name, "runtime": runtime}})
 
     def admit(self):
         responses = self.execute("invite.create", {"role": "observer"})
-        return next((json.loads(body)["id"] for body in responses if body), None)
+        return next((json.loads(body)["id"] for body in responses), None)
 
     def read_files(self):
         def read(path):
@@ -198,34 +275,56 @@ class Probe:
 
 
 ROWS = {
-    "find computers and agents on the LAN": Probe.find,
-    "connect, to ask to join": Probe.connect_to_lobby,
-    "use agents that are open to the LAN": Probe.use_lan_agent,
-    "use all web services": Probe.use_web_service,
-    "use models": Probe.use_models,
-    "create a key, with which a device uses models": Probe.use_models_from_lan,
-    "use TCP services, such as databases": Probe.use_tcp_service,
-    "list agents": Probe.list_agents,
-    "read the metrics for Prometheus": Probe.read_metrics,
-    "read logs of agents": Probe.read_logs,
-    "call agents": Probe.call_agent,
-    "run jobs": Probe.run_job,
-    "run commands in agents": Probe.run_in_agent,
-    "add agents": Probe.add_agent,
-    "admit computers": Probe.admit,
-    "use agents that are open to the LAN, with HTTPS": Probe.use_lan_agent_with_tls,
-    "pair a device with the admin, and use its panel": Probe.use_panel_from_lan,
-    "read the key, token and data of a member": Probe.read_files,
+    "List computers and agents": Probe.list_agents,
+    "Read the metrics for Prometheus": Probe.read_metrics,
+    "Read an agent's logs": lambda probe: probe.read_logs("wiki"),
+    "Read an agent's command and variables": lambda probe: probe.read_variable("wiki", "quince"),
+    "Read the logs of an agent that only admins may run": lambda probe: probe.read_logs("photos"),
+    "Read its command and variables": lambda probe: probe.read_variable("photos", "medlar"),
+    "Read the output of other people's jobs": lambda probe: probe.read_job("SLOE"),
+    "Read their commands and variables": lambda probe: probe.read_job("sloe"),
+    "Call agents": Probe.call_agent,
+    "Stop and resume agents": Probe.resume_agent,
+    "Run a job": Probe.run_job,
+    "Start an agent": Probe.start_agent,
+    "Add a schedule": Probe.add_schedule,
+    "Start a stack": Probe.start_stack,
+    "Run a command in an agent": Probe.run_in_agent,
+    "Create a key for models": Probe.use_models_from_lan,
+    "Pair a device with an admin": Probe.use_panel_from_lan,
+    "Add a computer": Probe.admit,
+    "Read Covey's own files": Probe.read_files,
+    "Find computers and agents": Probe.find,
+    "Ask to join": Probe.connect_to_lobby,
+    "Use agents that are open to the LAN": Probe.use_lan_agent,
+    "Use them with HTTPS": Probe.use_lan_agent_with_tls,
+    "Use all web services": Probe.use_web_service,
+    "Use models": Probe.use_models,
+    "Use TCP services, such as databases": Probe.use_tcp_service,
 }
 
 
-def run(config):
-    assert set(config["rows"]) == set(ROWS), "the table and the probe have different rows"
-    probe = Probe(config)
-    rows = [row for row in ROWS if row not in config["skip"]]
+def try_rows(probe, rows):
     with ThreadPoolExecutor(len(ROWS)) as threads:
         results = threads.map(lambda row: attempt(ROWS[row], probe), rows)
         return {row: result for row, result in zip(rows, results) if result}
+
+
+def run(config):
+    assert set(config["rows"]) == set(ROWS), "the tables and the probe have different rows"
+    probe = Probe({**OUTER, **config})
+    if link := config.get("pairing_link"):
+        return json.loads(probe.finish_pairing(link) or "null")
+
+    result = try_rows(probe, [row for row in ROWS if row not in probe.config["skip"]])
+    if report := probe.config["report"]:
+        for _ in range(ROUNDS):
+            result |= try_rows(probe, [row for row in config["wanted"] if row not in result])
+        with open(report, "w") as file:
+            json.dump(result, file)
+        # An agent that exits would be started again.
+        time.sleep(600 if "COVEY_AGENT" in os.environ else 0)
+    return result
 
 
 if len(sys.argv) > 1:
