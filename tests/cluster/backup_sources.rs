@@ -111,7 +111,7 @@ mod variants {
         };
         let mut admin = Node::new(&home.lan, 2, "laptop", "programs = \"own\"");
         admin.start();
-        pair_as(Role::Operator, &desk.node, &admin);
+        pair_as(Role::Admin, &desk.node, &admin);
 
         home.registry.publish("base:1", Image::Busybox);
         let base = format!("{}/base:1", home.registry.address());
@@ -210,7 +210,7 @@ fn back_up_member(count: u32) {
     };
     let mut admin = Node::new(&home.lan, 2, "laptop", "");
     admin.start();
-    pair_as(Role::Operator, &desk.node, &admin);
+    pair_as(Role::Admin, &desk.node, &admin);
     admin.configure(&["content.quota=1", "--here"]);
 
     // The mount point has an empty folder of the same name, as Docker leaves one.

@@ -94,7 +94,7 @@ fn two_nodes_survive_the_loss_of_the_learner() {
 /// admin forces a recovery. The old voter returns as a follower.
 #[test]
 fn two_nodes_recover_from_the_loss_of_the_voter() {
-    let Some(mut cluster) = Cluster::of_admins(2) else {
+    let Some(mut cluster) = Cluster::new(2, 0) else {
         return;
     };
     cluster.nodes[1].await_raft_group("it is a learner", |group| group.role == RaftRole::Learner);

@@ -22,18 +22,18 @@ const PHONE_HOST: u8 = 3;
 #[test]
 fn phone_verifies_agents_on_every_computer_also_while_the_admin_is_off() {
     let Some(mut cluster) = Cluster::new(2, 1) else { return };
-    let [admin, operator] = &*cluster.nodes else {
+    let [admin, member] = &*cluster.nodes else {
         panic!("two nodes")
     };
     let authority = turn_on_https(admin);
-    start_photos(operator);
+    start_photos(member);
     let by_name =
         |host: &str, trusted: &str| json!({ "host": host, "path": "/", "trusted": trusted });
-    let page = format!("200 {}", operator.id());
+    let page = format!("200 {}", member.id());
 
     let download = json!({ "host": "any.example", "path": "/covey.crt" });
-    await_response(operator, &download, &format!("200 {authority}"));
-    for node in [admin, operator] {
+    await_response(member, &download, &format!("200 {authority}"));
+    for node in [admin, member] {
         await_response(node, &by_name("photos.local", &authority), &page);
     }
     let plain = send(admin, &json!({ "host": "photos.local", "path": "/left" })).unwrap();
@@ -42,7 +42,7 @@ fn phone_verifies_agents_on_every_computer_also_while_the_admin_is_off() {
     assert!(beyond_domains.contains("CERTIFICATE_VERIFY_FAILED"), "{beyond_domains}");
 
     let own = add_own_certificate(admin);
-    await_response(operator, &by_name("photos.example.org", &own), &page);
+    await_response(member, &by_name("photos.example.org", &own), &page);
 
     cluster.nodes.iter_mut().for_each(Node::kill);
     cluster.nodes[1].start();
@@ -55,14 +55,14 @@ fn phone_verifies_agents_on_every_computer_also_while_the_admin_is_off() {
 #[test]
 fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [admin, operator] = &*cluster.nodes else {
+    let [admin, member] = &*cluster.nodes else {
         panic!("two nodes")
     };
     let authority = turn_on_https(admin);
-    start_photos(operator);
+    start_photos(member);
     check_walls(admin, &authority);
     let pairing: DeviceLink = admin.cli_as(&["device", "pair", "phone"]);
-    let first_start = operator.await_running("photos").since;
+    let first_start = member.await_running("photos").since;
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support");
     let mut command = Command::new("node");
     command.arg(scripts.join("device.mjs")).arg(pairing.link);
@@ -77,11 +77,11 @@ fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
     assert_eq!(steps.next().as_deref(), Some("paired"));
     let question = approval("Water the plants?", 80_000);
     let answer = thread::scope(|scope| {
-        let asker = scope.spawn(|| operator.request(&question));
+        let asker = scope.spawn(|| member.request(&question));
         assert_eq!(steps.next().as_deref(), Some("restarted"));
         asker.join().unwrap()
     });
-    operator.await_agent("photos", "restarts", |agent| {
+    member.await_agent("photos", "restarts", |agent| {
         agent.is_running() && agent.since != first_start
     });
     admin.cli_ok(&["device", "revoke", "phone"]);

@@ -36,14 +36,14 @@ fn accepted_node_is_a_member() {
     joiner.request(&RequestJoin { node: host.id() });
     let [joiner_code, host_code] = await_codes(&joiner, &host);
     joiner.request(&ConfirmCode {});
-    host.request(&Accept { node: joiner.id(), role: Some(Role::Operator) });
+    host.request(&Accept { node: joiner.id(), role: None });
 
     host.await_alive(2);
     joiner.await_alive(2);
     assert_eq!(joiner_code, host_code);
     let (host, joiner) = (host.status(), joiner.status());
     assert_eq!(host.cluster, joiner.cluster);
-    assert_eq!((host.role, joiner.role), (Role::Admin, Role::Operator));
+    assert_eq!((host.role, joiner.role), (Role::Admin, Role::Admin));
 }
 
 #[test]

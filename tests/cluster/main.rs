@@ -117,6 +117,8 @@ mod large_files;
 #[cfg(test)]
 mod load;
 #[cfg(test)]
+mod log_versions;
+#[cfg(test)]
 mod many_agents;
 #[cfg(test)]
 mod market;
@@ -146,6 +148,8 @@ mod panel;
 mod partition;
 #[cfg(test)]
 mod portable;
+#[cfg(test)]
+mod privacy;
 #[cfg(test)]
 mod problems;
 #[cfg(test)]

@@ -184,7 +184,7 @@ fn terms(kind: &str, lot: &str, duration_ms: u64, options: &[(&str, u64)]) -> Cr
 
 /// Starts a cluster in which each owner has a hundred thousand credits.
 fn start_funded_cluster(size: u8) -> Option<Cluster> {
-    let cluster = Cluster::of_admins(size)?;
+    let cluster = Cluster::new(size, 0)?;
     if size < 3 {
         cluster.await_voters(1);
     } else {

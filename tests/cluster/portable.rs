@@ -136,7 +136,7 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
 /// A snapshot is taken only once an hour, so only a hand-over carries the last write along.
 #[test]
 fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
-    let Some(cluster) = Cluster::of_admins(3) else { return };
+    let Some(cluster) = Cluster::new(3, 0) else { return };
     let [first, leaving_node, removed_node] = &*cluster.nodes else {
         panic!("three nodes")
     };
@@ -167,7 +167,7 @@ fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
 
 #[test]
 fn leaving_computer_passes_its_older_snapshots_on() {
-    let Some(mut cluster) = Cluster::of_admins(2) else {
+    let Some(mut cluster) = Cluster::new(2, 0) else {
         return;
     };
     let [first, leaver] = &mut *cluster.nodes else {
@@ -205,7 +205,7 @@ fn leaving_computer_passes_its_older_snapshots_on() {
 
 #[test]
 fn leaving_computer_passes_on_a_change_by_hand_and_lists_excluded_files() {
-    let Some(cluster) = Cluster::of_admins(2) else { return };
+    let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, leaver] = &*cluster.nodes else {
         panic!("two nodes")
     };
@@ -233,7 +233,7 @@ fn leaving_computer_passes_on_a_change_by_hand_and_lists_excluded_files() {
 
 #[test]
 fn retirement_strands_no_file_of_a_stopped_agent() {
-    let Some(cluster) = Cluster::of_admins(2) else { return };
+    let Some(cluster) = Cluster::new(2, 0) else { return };
     let [first, retired] = &*cluster.nodes else {
         panic!("two nodes")
     };

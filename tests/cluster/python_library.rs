@@ -6,7 +6,7 @@ use covey_cluster::Cluster;
 
 #[test]
 fn mistakes_get_a_result_or_a_clear_error_and_state_survives() {
-    let Some(cluster) = Cluster::of_admins(2) else { return };
+    let Some(cluster) = Cluster::new(2, 0) else { return };
     let [here, there] = &cluster.nodes[..] else {
         unreachable!()
     };

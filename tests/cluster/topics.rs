@@ -21,7 +21,7 @@ const PUBLISH_INTERVAL: Duration = Duration::from_millis(20);
 
 #[test]
 fn subscriber_misses_nothing_in_a_restart_and_a_move() {
-    let Some(cluster) = Cluster::of_admins(2) else { return };
+    let Some(cluster) = Cluster::new(2, 0) else { return };
     let [here, there] = &cluster.nodes[..] else {
         panic!("two nodes")
     };
@@ -39,7 +39,7 @@ mod variants {
 
     #[test]
     fn state_has_all_messages_after_a_restart_an_update_and_a_move() {
-        let Some(cluster) = Cluster::of_admins(3) else { return };
+        let Some(cluster) = Cluster::new(3, 0) else { return };
         let [here, there, publisher] = &cluster.nodes[..] else {
             panic!("three nodes")
         };
@@ -56,7 +56,7 @@ mod variants {
 
     #[test]
     fn subscriber_misses_nothing_when_its_node_stops() {
-        let Some(cluster) = Cluster::of_admins(3) else { return };
+        let Some(cluster) = Cluster::new(3, 0) else { return };
         let record = NamedTempFile::new().unwrap();
         start(&cluster, subscriber(&record).on(&cluster.nodes[1]));
 
@@ -66,7 +66,7 @@ mod variants {
 
     #[test]
     fn version_that_does_not_subscribe_gets_no_message() {
-        let Some(cluster) = Cluster::of_admins(2) else { return };
+        let Some(cluster) = Cluster::new(2, 0) else { return };
         let [here, there] = &cluster.nodes[..] else {
             panic!("two nodes")
         };

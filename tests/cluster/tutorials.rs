@@ -9,7 +9,7 @@ use crate::{documents, projects};
 
 #[test]
 fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_a_restore() {
-    let Some(mut cluster) = Cluster::of_admins(2) else {
+    let Some(mut cluster) = Cluster::new(2, 0) else {
         return;
     };
     let _engines = projects::start_engines(&cluster);

@@ -5,6 +5,7 @@
 //! adds `skills` to specifications, shown as capabilities, sends an additional message to each
 //! connected peer, and uses the next format of the stores.
 
+mod roles;
 mod state;
 
 use std::{

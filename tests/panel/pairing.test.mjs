@@ -161,7 +161,6 @@ test("removal of a stolen computer lists what it held, and leads to its secrets"
         agents: [],
         admitted: [],
       },
-      passwords: ["shop: cache.command"],
       schedules: [],
       uninformed: isRemoved ? [absent.id] : [],
     }));
@@ -172,7 +171,6 @@ test("removal of a stolen computer lists what it held, and leads to its secrets"
       .click();
     await page.getByRole("button", { name: "Lost or stolen…" }).click();
     const dialog = page.getByRole("dialog", { name: /is lost or stolen/ });
-    await dialog.getByText("shop: cache.command").waitFor();
     await dialog.getByText("Of notes.").waitFor();
     await dialog.getByText("Possibly of wiki.").waitFor();
 

@@ -172,7 +172,7 @@ fn next_candidate_steps_in_if_the_first_cannot_for_every_seed() {
 fn demoted_holder_lets_go_and_cannot_forge_a_claim_for_every_seed() {
     with_cluster_address("address::demoted_holder", |home, first| {
         let node = home.world.id(first);
-        home.run(usize::from(first == 0), Command::SetRole { node, role: Role::Operator });
+        home.run(usize::from(first == 0), Command::SetRole { node, role: Role::Worker });
         home.run_for(SOON);
         let second = home.holder();
 
@@ -259,7 +259,7 @@ fn addresses_of_members_and_other_networks_are_refused() {
 
 #[test]
 fn lone_computer_takes_its_address_along_only_as_an_admin() {
-    for (role, holders) in [(Role::Admin, vec![0]), (Role::Operator, Vec::new())] {
+    for (role, holders) in [(Role::Admin, vec![0]), (Role::Worker, Vec::new())] {
         let mut world = World::new(setup(0, 2));
         world.boot_all();
         let mut home = Home::around(world);

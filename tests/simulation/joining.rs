@@ -33,7 +33,7 @@ fn joiner_imports_its_agents_except_for_existing_names_for_every_seed() {
         }
         let request = ask(&mut world);
 
-        world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+        world.command(0, Command::Accept { node: request.node, role: Role::Admin });
 
         assert!(world.run_until(Duration::from_secs(10), World::one_cluster), "seed {seed}");
         settle_to(&mut world, Duration::from_secs(30), check_invariants)?;

@@ -5,7 +5,6 @@ mod devices;
 mod domain;
 mod limits;
 mod random;
-mod secrets;
 
 use std::{sync::Arc, time::Duration};
 

@@ -71,6 +71,8 @@ mod planted;
 #[cfg(test)]
 mod portable;
 #[cfg(test)]
+mod private_specs;
+#[cfg(test)]
 mod problems;
 #[cfg(test)]
 mod proposals;

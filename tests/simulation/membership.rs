@@ -104,15 +104,41 @@ fn revoked_node_is_removed_everywhere() {
     });
 }
 
+#[test]
+fn change_of_a_role_by_an_uninformed_admin_does_not_undo_a_removal() {
+    each_seed("membership::role_undoes_no_removal", 0..20, |seed| {
+        let mut world = World::cluster(setup(seed, 3));
+        let stolen = world.id(2);
+        world.kill(2);
+        world.kill(1);
+        assert_eq!(world.ask(0, Command::Revoke { node: stolen }), Some(Ok(CommandOutcome::Done)));
+        world.run_for(Duration::from_secs(2));
+        world.kill(0);
+        world.boot(1);
+        let demote = Command::SetRole { node: stolen, role: Role::Worker };
+        assert_eq!(world.ask(1, demote), Some(Ok(CommandOutcome::Done)));
+
+        world.boot(0);
+
+        let is_readmitted =
+            world.run_until(Duration::from_secs(60), |world| state(world, 0, 2).is_some());
+        assert!(!is_readmitted, "seed {seed}");
+        assert_eq!(state(&world, 1, 2), None, "seed {seed}");
+        Ok(())
+    });
+}
+
 /// All certificates derive from the founder, and stay valid after the founder's removal.
 #[test]
 fn second_admin_continues_after_the_founder_is_lost_and_revoked() {
     let mut world = World::cluster(setup(1, 3));
-    let [founder, operator, admin] = [0, 1, 2].map(|index| world.id(index));
+    let [founder, member, admin] = [0, 1, 2].map(|index| world.id(index));
+    let demote = Command::SetRole { node: member, role: Role::Worker };
+    assert_eq!(world.ask(2, demote), Some(Ok(CommandOutcome::Done)));
     world.kill(0);
 
     assert_eq!(world.ask(2, Command::Revoke { node: founder }), Some(Ok(CommandOutcome::Done)));
-    let promote = Command::SetRole { node: operator, role: Role::Admin };
+    let promote = Command::SetRole { node: member, role: Role::Admin };
     assert_eq!(world.ask(2, promote), Some(Ok(CommandOutcome::Done)));
 
     let roles = |world: &World| {
@@ -125,7 +151,7 @@ fn second_admin_continues_after_the_founder_is_lost_and_revoked() {
                 .collect::<BTreeMap<_, _>>()
         })
     };
-    let expected_roles = BTreeMap::from([(operator, Role::Admin), (admin, Role::Admin)]);
+    let expected_roles = BTreeMap::from([(member, Role::Admin), (admin, Role::Admin)]);
     let is_known = world.run_until(Duration::from_secs(5), |world| {
         roles(world).iter().all(|roles| *roles == expected_roles)
     });
@@ -135,19 +161,19 @@ fn second_admin_continues_after_the_founder_is_lost_and_revoked() {
 #[test]
 fn lowered_role_applies_also_after_a_restart() {
     let mut world = World::cluster(setup(1, 3));
-    let [founder, operator, admin] = [0, 1, 2].map(|index| world.id(index));
-    let demote = Command::SetRole { node: founder, role: Role::Operator };
+    let [founder, member, admin] = [0, 1, 2].map(|index| world.id(index));
+    let demote = Command::SetRole { node: founder, role: Role::Worker };
 
     assert_eq!(world.ask(2, demote), Some(Ok(CommandOutcome::Done)));
 
     let forbidden = Some(Err(CommandError::Forbidden { required_role: Role::Admin }));
     let role = |world: &World| world.node(0).and_then(|node| node.role_of(founder));
-    assert!(world.run_until(Duration::from_secs(5), |w| role(w) == Some(Role::Operator)));
+    assert!(world.run_until(Duration::from_secs(5), |w| role(w) == Some(Role::Worker)));
     assert_eq!(world.ask(0, Command::Revoke { node: admin }), forbidden);
     world.kill(0);
     world.boot(0);
     assert!(world.run_until(Duration::from_secs(5), World::one_cluster));
-    assert_eq!(world.ask(0, Command::Revoke { node: operator }), forbidden);
+    assert_eq!(world.ask(0, Command::Revoke { node: member }), forbidden);
     assert_eq!(
         world.node(1).map(|node| node.members().count()),
         Some(3),

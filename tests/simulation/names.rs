@@ -94,7 +94,7 @@ fn joined_clusters_have_one_winner_for_every_seed() {
             )?;
         }
 
-        world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+        world.command(0, Command::Accept { node: request.node, role: Role::Admin });
 
         settle(&mut world, Duration::from_secs(15))?;
         let winner = world.route(0, &name).and_then(|route| world.index(route.node));

@@ -41,10 +41,10 @@ fn accepted_node_is_a_member_within_two_seconds() {
     for seed in 0..50 {
         let (mut world, request) = world_with_join_request(seed);
 
-        world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+        world.command(0, Command::Accept { node: request.node, role: Role::Admin });
 
         assert!(world.run_until(Duration::from_secs(2), World::one_cluster), "seed {seed}");
-        assert_eq!(world.node(1).unwrap().status().role, Role::Operator);
+        assert_eq!(world.node(1).unwrap().status().role, Role::Admin);
         assert_eq!(world.node(0).unwrap().cluster(), world.node(1).unwrap().cluster());
         let nodes = world.node(1).unwrap().nodes();
         let joiner = nodes.iter().find(|node| node.this).unwrap();
@@ -70,7 +70,7 @@ fn request_reaches_every_admin_and_any_of_them_accepts() {
     let requests = |index: usize| world.node(index).unwrap().pairing().requests;
     assert!(is_shown, "{:?}", requests(0));
     assert_eq!(requests(1)[0].digits, requests(0)[0].digits);
-    let accept = Command::Accept { node: third_id, role: Role::Operator };
+    let accept = Command::Accept { node: third_id, role: Role::Admin };
     let early_reply = world.ask(1, accept.clone());
     assert_eq!(early_reply, Some(Err(CommandError::Pairing(Refusal::Unconfirmed))));
     world.confirm_code(2, 1);
@@ -84,7 +84,7 @@ fn member_joins_no_other_cluster_before_it_left_its_own() {
     let mut world = World::new(setup(1, 3));
     world.boot_all();
     let request = ask(&mut world);
-    world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
     world.run_for(Duration::from_secs(3));
     let stranger = world.id(2);
     let cluster = |world: &World, index: usize| world.node(index).unwrap().cluster();
@@ -147,7 +147,7 @@ fn later_member_learns_the_agents_of_a_member_that_left() {
     world.run_for(Duration::from_secs(10));
 
     let request = ask(&mut world);
-    world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
 
     let is_known = |world: &World| world.node(1).is_some_and(|node| node.spec(&agent).is_some());
     assert!(world.run_until(Duration::from_secs(20), is_known));
@@ -263,7 +263,7 @@ fn pairing_succeeds_over_a_bad_radio_link() {
         let (mut world, request) = world_with_join_request(seed);
         world.network.link_quality = covey_simulator::network::LinkQuality::STORM;
 
-        world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+        world.command(0, Command::Accept { node: request.node, role: Role::Admin });
 
         let joined = world.run_until(Duration::from_secs(30), World::one_cluster);
         assert!(joined, "seed {seed}");
@@ -275,7 +275,7 @@ fn joiner_whose_answer_was_lost_asks_again_and_is_let_in() {
     for seed in 0..20 {
         let (mut world, request) = world_with_join_request(seed);
         let cut = world.isolate(&[1]);
-        let accept = Command::Accept { node: request.node, role: Role::Operator };
+        let accept = Command::Accept { node: request.node, role: Role::Admin };
         world.command(0, accept.clone());
         world.run_for(Duration::from_secs(60));
         world.restore_link(cut);

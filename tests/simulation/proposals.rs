@@ -32,8 +32,8 @@ const LEADER: u8 = 1;
 const VICTIM: u8 = 2;
 const LIAR: u8 = 3;
 /// Roles of the lying member; `None` after its removal.
-const ROLES: [Option<Role>; 5] =
-    [None, Some(Role::Observer), Some(Role::Worker), Some(Role::Operator), Some(Role::Admin)];
+const ROLES: [Option<Role>; 4] =
+    [None, Some(Role::Observer), Some(Role::Worker), Some(Role::Admin)];
 
 #[test]
 fn lying_member_changes_only_what_its_role_permits() {
@@ -125,7 +125,7 @@ fn random_proposal(rng: &mut SimRng, named: NodeId) -> (Proposal, Option<Role>) 
     let lease = Duration::from_secs(5);
     let acquire =
         CoordinationCommand::Acquire { lock: lock.clone(), holder, permits: 1, lease, wait: true };
-    let operator = Some(Role::Operator);
+    let admin = Some(Role::Admin);
     match rng.below(11) {
         0 => (acquire.into(), own_role),
         1 => {
@@ -134,15 +134,15 @@ fn random_proposal(rng: &mut SimRng, named: NodeId) -> (Proposal, Option<Role>) 
         }
         2 => (CoordinationCommand::Depart { node: named, before: u64::MAX }.into(), own_role),
         3 => (CoordinationCommand::Expire { lock, token: 1, renewed: 1 }.into(), None),
-        4 => (CoordinationCommand::Revoke { lock, token: 1 }.into(), operator),
-        5 => (SettingsCommand::Reset { expected: None }.into(), operator),
-        6 => (TaskCommand::Submit(vec![job("make", 1)]).into(), operator),
-        7 => (TaskCommand::Cancel(vec![1]).into(), operator),
+        4 => (CoordinationCommand::Revoke { lock, token: 1 }.into(), admin),
+        5 => (SettingsCommand::Reset { expected: None }.into(), admin),
+        6 => (TaskCommand::Submit(vec![job("make", 1)]).into(), admin),
+        7 => (TaskCommand::Cancel(vec![1]).into(), admin),
         8 => {
             let tasks = OverlayTasks { base: 0, last: 0, clock: 0, tasks: BTreeMap::new() };
-            (TaskCommand::MergeOverlay(tasks).into(), operator)
+            (TaskCommand::MergeOverlay(tasks).into(), admin)
         }
-        9 => (ScheduleCommand::Start { name: name("nightly") }.into(), operator),
+        9 => (ScheduleCommand::Start { name: name("nightly") }.into(), admin),
         _ => {
             let amount = Credits::new(5).unwrap();
             let issue = LedgerCommand::Issue { to: Account::Owner(named), amount };

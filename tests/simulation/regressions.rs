@@ -13,7 +13,7 @@ use crate::{membership::failure, pairing::world_with_join_request, rolling};
 fn joiner_outlasts_a_network_that_is_gone_for_twelve_seconds() {
     let (mut world, request) = world_with_join_request(46);
     let cut = world.isolate(&[1]);
-    world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
     world.run_for(Duration::from_secs(12));
 
     world.restore_link(cut);

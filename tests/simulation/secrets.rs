@@ -43,7 +43,7 @@ fn member_that_becomes_a_reader_gets_the_key_also_after_the_loss_of_the_owner() 
         );
 
         world.kill(0);
-        set_role(&mut world, 2, 1, Role::Operator);
+        set_role(&mut world, 2, 1, Role::Admin);
         assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")), "seed {seed}");
 
         run(&mut world, 2, set("second"));
@@ -93,18 +93,19 @@ fn removed_member_is_named_until_the_secret_changes() {
 }
 
 #[test]
-fn only_the_owner_and_admins_change_a_secret_and_its_readers() {
+fn only_admins_change_a_secret_and_its_readers() {
     let mut world = cluster_with_secret_for_admins();
+    set_role(&mut world, 0, 1, Role::Worker);
     let forbidden = Some(Err(CommandError::Forbidden { required_role: Role::Admin }));
 
-    for command in
-        [share(Audience::Operators), set("other"), Command::RemoveSecret { name: token() }]
+    for command in [share(Audience::Admins), set("other"), Command::RemoveSecret { name: token() }]
     {
         assert_eq!(world.ask(1, command), forbidden);
     }
     assert!(!can_read(&world, 1, "first"));
 
-    run(&mut world, 2, share(Audience::Operators));
+    let worker = Audience::Only([world.id(1)].into());
+    run(&mut world, 2, share(worker));
     assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")));
 }
 
@@ -133,53 +134,25 @@ fn demotion_and_a_shorter_list_each_mark_the_secret_until_it_changes() {
 }
 
 #[test]
-fn agent_is_placed_neither_on_nor_by_a_member_that_may_not_read_its_secret() {
+fn agent_is_not_placed_on_a_member_that_may_not_read_its_secret() {
     let mut world = cluster_with_secret_for_admins();
-    for (host, reason) in
-        [(1, "may not read the secret API_TOKEN"), (0, "started the agent may not")]
-    {
-        let spec = bot_spec(vec![token()]);
-        let pin = Some(world.id(host));
+    let (spec, pin) = (bot_spec(vec![token()]), Some(world.id(1)));
 
-        let result = world.ask(1, Command::StartAgent { spec, pin, replace: false });
+    let result = world.ask(1, Command::StartAgent { spec, pin, replace: false });
 
-        let Some(Err(CommandError::CannotPlace { reasons, .. })) = &result else {
-            panic!("{result:?}")
-        };
-        assert!(reasons.iter().any(|text| text.contains(reason)), "{reasons:?}");
-    }
-}
-
-#[test]
-fn operator_that_is_no_reader_gets_no_secret_by_replacing_a_running_agent() {
-    let mut world = cluster_with_secret_for_admins();
-    let bot = run_bot_of_operator(&mut world, Vec::new());
-
-    run(
-        &mut world,
-        1,
-        Command::StartAgent { spec: bot_spec(vec![token()]), pin: None, replace: true },
+    let Some(Err(CommandError::CannotPlace { reasons, .. })) = &result else {
+        panic!("{result:?}")
+    };
+    assert!(
+        reasons
+            .iter()
+            .any(|it| it.contains("may not read the secret API_TOKEN")),
+        "{reasons:?}"
     );
-
-    assert!(world.run_until(TIMEOUT, |world| world.instances(&bot).is_empty()));
-    world.run_for(Duration::from_secs(5));
-    assert_eq!(world.starts.iter().filter(|start| start.name == bot).count(), 1);
 }
 
 #[test]
-fn agent_stops_when_its_operator_is_no_reader_any_more() {
-    let mut world = World::cluster(setup(1, 3));
-    run(&mut world, 0, set("first"));
-    assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")));
-    let bot = run_bot_of_operator(&mut world, vec![token()]);
-
-    run(&mut world, 0, share(Audience::Only([].into())));
-
-    assert!(world.run_until(TIMEOUT, |world| world.instances(&bot).is_empty()));
-}
-
-#[test]
-fn job_with_a_secret_runs_only_on_its_readers_and_for_them() {
+fn job_with_a_secret_runs_only_on_its_readers() {
     let mut world = cluster_with_secret_for_admins();
     for index in 0..3 {
         run(&mut world, index, Command::SetPrograms { programs: ProgramPolicy::Cluster });
@@ -194,14 +167,12 @@ fn job_with_a_secret_runs_only_on_its_readers_and_for_them() {
     assert!(world.run_until(TIMEOUT, |world| candidates(world, 0, Vec::new()) == [true; 3]));
 
     assert_eq!(candidates(&world, 0, vec![token()]), [true, false, true]);
-    assert_eq!(candidates(&world, 1, vec![token()]), [false; 3]);
 }
 
 #[test]
-fn only_readers_of_the_secrets_of_an_instance_run_commands_in_it() {
+fn only_admins_run_commands_in_an_instance() {
     let mut world = cluster_with_secret_for_admins();
     run(&mut world, 0, Command::SetPrograms { programs: ProgramPolicy::Cluster });
-    // The shared specification has no secret, as after a replacement by the operator.
     run(
         &mut world,
         0,
@@ -212,8 +183,6 @@ fn only_readers_of_the_secrets_of_an_instance_run_commands_in_it() {
         [0, 1, 2].map(|index| host.check_exec(&spec, world.id(index)).is_ok())
     };
     assert!(world.run_until(TIMEOUT, |world| verdicts(world, Vec::new()) == [true; 3]));
-
-    assert_eq!(verdicts(&world, vec![token()]), [true, false, true]);
 
     set_role(&mut world, 0, 1, Role::Worker);
     assert_eq!(verdicts(&world, Vec::new()), [true, false, true]);
@@ -226,7 +195,7 @@ fn worker_reads_a_log_unless_the_owner_names_other_keepers() {
     let (bot, worker, admin) = (Name::new("bot").unwrap(), world.id(1), world.id(2));
 
     for (keepers, expected) in [
-        (Audience::Operators, true),
+        (Audience::Admins, true),
         (Audience::Only([].into()), false),
         (Audience::Only([worker].into()), true),
     ] {
@@ -246,12 +215,12 @@ fn secrets_of_a_user_join_another_cluster_with_the_node() {
     run(&mut world, 1, set("first"));
     let request = ask(&mut world);
 
-    world.command(0, Command::Accept { node: request.node, role: Role::Operator });
+    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
 
     assert!(world.run_until(TIMEOUT, |world| can_read(world, 0, "first")));
 }
 
-/// Returns a cluster whose secret the admins 0 and 2 read, and the operator 1 only knows of.
+/// Returns a cluster whose secret the admins 0 and 2 read, and the admin 1 only knows of.
 fn cluster_with_secret_for_admins() -> World {
     let mut world = World::cluster(setup(1, 3));
     let audience = Some(Audience::Only([world.id(2)].into()));
@@ -267,21 +236,6 @@ fn cluster_with_secret_for_admins() -> World {
     assert!(world.run_until(TIMEOUT, has_arrived));
     world.run_for(Duration::from_secs(2));
     world
-}
-
-/// Starts a program from the operator 1 on the admin 0, and returns its name once it runs.
-fn run_bot_of_operator(world: &mut World, secrets: Vec<SecretName>) -> Name {
-    run(world, 0, Command::SetPrograms { programs: ProgramPolicy::Cluster });
-    assert!(world.run_until(TIMEOUT, |world| {
-        world
-            .node_view(1, 0)
-            .is_some_and(|view| view.programs == ProgramPolicy::Cluster)
-    }));
-    let (spec, pin) = (bot_spec(secrets), Some(world.id(0)));
-    let bot = spec.name.clone();
-    run(world, 1, Command::StartAgent { spec, pin, replace: false });
-    assert!(world.run_until(TIMEOUT, |world| !world.instances(&bot).is_empty()));
-    bot
 }
 
 fn bot_spec(secrets: Vec<SecretName>) -> Box<AgentSpec> {

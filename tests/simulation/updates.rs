@@ -296,7 +296,7 @@ fn update_right_after_a_move_ends_on_the_chosen_node_for_every_seed() {
     });
 }
 
-/// Otherwise an operator could have a program run as an admin's, by making the admin's update fail.
+/// Otherwise a member could have its program run as another's, by making that one's update fail.
 #[test]
 fn fallback_stays_the_program_of_its_author() {
     let mut world = cluster_with(1, &service("first", 1));

@@ -52,6 +52,7 @@ pub(crate) async fn run(
         classify(control.node(), &mut plan).await?;
     }
 
+    comparison::keep_secrets(control.node(), &mut plan).await?;
     let (contents, comparison) = comparison::compare(control.node(), &plan).await?;
     check(&comparison, replace)?;
     create_folders(&plan).await?;

@@ -44,8 +44,8 @@ fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 11] {
         (COPIED, COPIED)
     } else {
         (
-            "move with this computer if it joins as an operator",
-            "are shared there if this computer joins as an operator",
+            "move with this computer if it joins as an admin",
+            "are shared there if this computer joins as an admin",
         )
     };
 

@@ -166,7 +166,7 @@ fn device_table(devices: &[DeviceView]) -> String {
         let role = match device.role {
             DeviceRole::Observer => "observer",
             DeviceRole::Responder => "responder",
-            DeviceRole::Operator => "operator",
+            DeviceRole::Admin => "admin",
         };
         let paired = text::ago(clock::wall(), device.paired);
         let panel = match &device.fault {

@@ -102,7 +102,6 @@ async fn plan_on_managed_computer(
         path: file.display().to_string(),
         prefix: args.prefix.clone(),
         profiles: Some(args.with_profile.clone()),
-        plain: Some(args.plain.clone()),
         mounts: Some(args.mount.iter().cloned().collect()),
         ..PlanImport::default()
     };
@@ -283,7 +282,6 @@ fn plan_from_files(
         environment,
         prefix: args.prefix.clone(),
         profiles: args.with_profile.clone(),
-        plain: args.plain.clone(),
         overrides,
         ..ImportOptions::default()
     };

@@ -368,7 +368,7 @@ pub(super) async fn accept(
 
     // Otherwise we are the host.
     let request = find_request(text, &pairing.requests)?;
-    let role = role_or_default(client, role).await?;
+    let role = role.unwrap_or(Role::Admin);
     let is_first_pairing = client.request(&GetStatus {}).await?.nodes_known <= 1;
     client
         .request(&Accept { node: request.node, role: Some(role) })
@@ -402,13 +402,6 @@ pub(super) async fn accept(
 /// Removes the characters that separate the digits of a code.
 fn digits_of(text: &str) -> String {
     text.chars().filter(|c| !matches!(c, ' ' | '-')).collect()
-}
-
-async fn role_or_default(client: &Client, role: Option<Role>) -> CliResult<Role> {
-    match role {
-        Some(role) => Ok(role),
-        None => Ok(client.request(&GetStatus {}).await?.default_role),
-    }
 }
 
 pub(super) async fn refuse(client: &Client, out: &Out, text: &str) -> CliResult<()> {

@@ -30,10 +30,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResu
                 .await?;
             out.done(&format!("set {name}; agents get the value at their next start"));
         }
-        SecretVerb::Share { name, readers, operators } => {
+        SecretVerb::Share { name, readers, admins } => {
             let audience = match find_node::audience(client, &readers).await? {
-                Some(chosen) if !operators => chosen,
-                _ => Audience::Operators,
+                Some(chosen) if !admins => chosen,
+                _ => Audience::Admins,
             };
             client.request(&ShareSecret { name: name.clone(), audience }).await?;
             out.done(&format!(
@@ -70,7 +70,7 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
 fn secret_row(secret: &SecretView, names: &NodeNameTable, now: Wall) -> Vec<String> {
     let readers: Vec<String> = secret.readers.iter().map(|node| names.of(*node)).collect();
     let audience = match secret.audience {
-        Audience::Operators => format!("operators and admins: {}", readers.join(", ")),
+        Audience::Admins => format!("admins: {}", readers.join(", ")),
         Audience::Only(_) => readers.join(", "),
     };
     let note = match secret.exposed_to.as_slice() {

@@ -31,6 +31,7 @@ mod lease_update;
 mod machine;
 mod overlay;
 mod proposals;
+mod redaction;
 mod schedule_runs;
 mod task_payments;
 #[cfg(test)]

@@ -55,7 +55,7 @@ fn commands_have_unique_names_and_descriptions() {
 }
 
 #[test]
-fn extensions_open_no_command_of_an_operator_to_programs() {
+fn extensions_open_no_command_of_an_admin_to_programs() {
     for entry in ALL.iter().flat_map(|extension| extension.commands) {
         let changes_computer =
             entry.role == Role::Observer && entry.tier != ConfirmationLevel::Read;
@@ -69,9 +69,9 @@ fn extensions_open_no_command_of_an_operator_to_programs() {
 }
 
 #[test]
-fn devices_see_only_the_status_of_the_backup() {
+fn restricted_devices_see_only_the_status_of_the_backup() {
     for entry in commands().filter(|entry| entry.name.starts_with("backup.")) {
-        for role in [DeviceRole::Observer, DeviceRole::Responder, DeviceRole::Operator] {
+        for role in [DeviceRole::Observer, DeviceRole::Responder] {
             let is_permitted = check_device_command(role, entry).is_ok();
 
             assert_eq!(is_permitted, entry.name == "backup.status", "{}", entry.name);

@@ -14,7 +14,7 @@ use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use serde_json::Value;
 
 use crate::{
-    access::{self, VariableOrigins},
+    access,
     plan::{
         ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent,
         SERVER_START_MS, agent_name,
@@ -183,13 +183,6 @@ fn server_agent(
         *value = expand(value, variables).map_err(with_service_name)?;
     }
 
-    // Assistants pass API keys in `env`, so every variable there counts as a credential, whatever
-    // its name. This map tells `access::derive` so, and names the section that defines each one.
-    let mut credential_sources = BTreeMap::new();
-    for variable in server.env.keys() {
-        credential_sources.insert(variable.clone(), "env".to_owned());
-    }
-
     let name = agent_name(source.options.prefix.as_ref(), &service)?;
     let mut spec = server_spec(name, server, project_folder(source)).map_err(with_service_name)?;
     spec.secrets = secrets;
@@ -199,12 +192,7 @@ fn server_agent(
     }
 
     let mut agent = ImportedAgent::new(service, spec);
-    let origins = VariableOrigins {
-        references: variables,
-        sources: credential_sources,
-        plain: &source.options.plain,
-    };
-    access::derive(&mut agent, &origins, notes)?;
+    access::derive(&mut agent, &access::to_shell(source, variables))?;
     Ok(agent)
 }
 

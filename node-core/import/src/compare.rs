@@ -242,6 +242,7 @@ impl ClusterContents {
     /// Lists what changes if the planned `agent` replaces `old`.
     fn agent_changes(&self, old: &ExistingAgent, agent: &ImportedAgent) -> Vec<FieldChange> {
         let mut changes = difference::between(&old.spec, &self.complete(&agent.spec));
+        mask_variables(&mut changes);
 
         let volumes = own_volumes(&agent.spec);
         for volume in own_volumes(&old.spec).difference(&volumes) {
@@ -437,6 +438,15 @@ fn own_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
         .into_iter()
         .filter(|source| !source.starts_with('/') && !project.external_volumes.contains(*source))
         .collect()
+}
+
+/// Hides the values of variables, which mostly come from files that the user keeps private.
+fn mask_variables(changes: &mut [FieldChange]) {
+    for change in changes.iter_mut().filter(|change| change.field.contains(".env.")) {
+        for value in change.before.iter_mut().chain(&mut change.after) {
+            crate::plan::MASK.clone_into(value);
+        }
+    }
 }
 
 fn change(field: &str, before: Option<&str>, after: Option<&str>) -> FieldChange {

@@ -30,11 +30,11 @@ use covey_types::{
 };
 
 use crate::{
-    access::{self, VariableOrigins},
+    access,
     extension::Extension,
     plan::{
-        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent,
-        PINNED_NOTE, agent_name,
+        ImportAccess, ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope,
+        ImportedAgent, PINNED_NOTE, agent_name,
     },
     source::{ImportError, ImportSource},
     stack::StackSources,
@@ -95,11 +95,10 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     let parts = reader.parts;
 
     // All services together become one agent.
-    let plain = &source.options.plain;
-    let origins = VariableOrigins { references: variables, sources: [].into(), plain };
+    let to_shell = access::to_shell(source, variables);
     let mut agents = Vec::new();
     if !parts.project.services.is_empty() {
-        let stack = project_agent(&name, parts, &extension, &origins, &mut notes)?;
+        let stack = project_agent(&name, parts, &extension, &to_shell, &mut notes)?;
         let stack = ImportedAgent { mount_choices, ..stack };
         agents.push(stack.with_sources(StackSources::of(source, variables)));
     } else if extension.has_project() && root.pairs_of("services").is_empty() {
@@ -110,7 +109,7 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
 
     // `x-covey` may add further agents, and schedules.
     let scope = extension.scope(&name, prefix)?;
-    agents.extend(extension.agents(prefix, variables, plain, &mut notes)?);
+    agents.extend(extension.agents(prefix, &to_shell)?);
 
     // Schedules are named `stack/schedule`, unless the file describes the whole cluster.
     let namespace = if scope == ImportScope::Cluster {
@@ -120,7 +119,7 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     };
     let schedules = extension.schedules(namespace)?;
     for schedule in &schedules {
-        access::note_schedule(schedule, &origins, &mut notes);
+        access::note_schedule(schedule, &mut notes);
     }
 
     notes.add_unset(variables.unset());
@@ -186,10 +185,10 @@ fn project_agent(
     name: &Name,
     parts: ProjectParts,
     extension: &Extension,
-    origins: &VariableOrigins<'_>,
+    to_shell: &[ImportAccess],
     notes: &mut ImportNotes,
 ) -> Result<ImportedAgent, String> {
-    let ProjectParts { mut project, ports, placement, variables, secrets, taken_over, .. } = parts;
+    let ProjectParts { mut project, ports, placement, secrets, taken_over, .. } = parts;
 
     let names: BTreeSet<String> = project.services.keys().cloned().collect();
     for (service, value) in &mut project.services {
@@ -253,12 +252,7 @@ fn project_agent(
         notes.add(ImportNoteKind::Changed, Some(port.service), note);
     }
 
-    access::derive(&mut agent, origins, notes)?;
-    for variable in variables {
-        if !agent.access.contains(&variable) {
-            agent.access.push(variable);
-        }
-    }
+    access::derive(&mut agent, to_shell)?;
 
     Ok(agent)
 }

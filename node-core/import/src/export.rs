@@ -2,7 +2,7 @@
 //!
 //! Everything is written under the key `x-covey`, and applying the file to the same cluster changes
 //! nothing. Comments at the top tell the user what the file lacks, such as data and the values of
-//! secrets, and where it may contain passwords.
+//! secrets, and that it has all commands and variables.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
 use ts_rs::TS;
 
-use crate::{compare::ClusterContents, extension::Extension, passwords::PlainPasswords};
+use crate::{compare::ClusterContents, extension::Extension};
 
 /// Words that need quotes, because some YAML parsers read them as a boolean or as `null`.
 const KEYWORDS: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y", "yes"];
@@ -23,7 +23,7 @@ pub struct ClusterFile {
     pub text: String,
     /// Sentences that say what the file lacks, such as data. They are also comments in `text`.
     pub omissions: Vec<String>,
-    /// Warnings that the file contains, or may contain, passwords. They are comments in `text` too.
+    /// Warnings that the file may contain passwords. They are comments in `text` too.
     pub warnings: Vec<String>,
 }
 
@@ -49,9 +49,12 @@ impl ClusterContents {
                 .insert(schedule.name.to_string(), Value::Object(non_default_fields(schedule)));
         }
 
-        let passwords = self.plain_passwords();
-        let warnings = self.warnings(&passwords);
-        let omissions = self.omissions(&passwords);
+        let is_private = self.agents.iter().any(|agent| agent.spec.has_private_parts())
+            || self.schedules.iter().any(|schedule| schedule.job.is_some());
+        let warning = "Keep this file private: it has all commands and variables, with any \
+                       passwords in them.";
+        let warnings = Vec::from_iter(is_private.then(|| warning.to_owned()));
+        let omissions = self.omissions();
 
         let mut lines = vec!["# Agents and schedules of a cluster, for `covey apply`.".to_owned()];
         for sentence in warnings.iter().chain(&omissions) {
@@ -66,31 +69,6 @@ impl ClusterContents {
         ClusterFile { text: lines.join("\n") + "\n", omissions, warnings }
     }
 
-    /// Returns the warnings about passwords that the file contains or may contain.
-    fn warnings(&self, passwords: &PlainPasswords) -> Vec<String> {
-        let unreadable = self.used_secrets().filter(|name| self.is_unreadable(name));
-        let lists: [(&str, BTreeSet<&str>); 3] = [
-            (
-                "Keep this file private. It seems to have passwords in",
-                passwords.fields.iter().map(String::as_str).collect(),
-            ),
-            (
-                "In the file, as plain text: the values of the secrets",
-                passwords.secrets.iter().map(SecretName::as_str).collect(),
-            ),
-            (
-                "This computer can't check the file for the values of the secrets",
-                unreadable.map(SecretName::as_str).collect(),
-            ),
-        ];
-
-        lists
-            .into_iter()
-            .filter(|(_, names)| !names.is_empty())
-            .map(|(start, names)| format!("{start} {}.", Vec::from_iter(names).join(", ")))
-            .collect()
-    }
-
     /// Iterates over the secrets that agents and schedules get.
     fn used_secrets(&self) -> impl Iterator<Item = &SecretName> {
         let jobs = self.schedules.iter().filter_map(|schedule| schedule.job.as_ref());
@@ -98,19 +76,9 @@ impl ClusterContents {
         of_agents.chain(jobs.flat_map(|job| &job.secrets))
     }
 
-    /// Whether the secret exists, but this node does not know its value.
-    fn is_unreadable(&self, secret: &SecretName) -> bool {
-        self.secrets.get(secret).is_some_and(Option::is_none)
-    }
-
     /// Returns a sentence for each kind of thing that the cluster has and the file lacks.
-    fn omissions(&self, passwords: &PlainPasswords) -> Vec<String> {
-        // The warnings cover the secrets whose values are in the file, or might be.
-        let secrets: BTreeSet<&str> = self
-            .used_secrets()
-            .filter(|name| !passwords.secrets.contains(*name) && !self.is_unreadable(name))
-            .map(SecretName::as_str)
-            .collect();
+    fn omissions(&self) -> Vec<String> {
+        let secrets: BTreeSet<&str> = self.used_secrets().map(SecretName::as_str).collect();
 
         let mut with_data = BTreeSet::new();
         let mut with_compose_file = BTreeSet::new();

@@ -12,10 +12,9 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
 
 use crate::{
-    access::{self, VariableOrigins},
-    plan::{ImportNotes, ImportScope, ImportedAgent},
+    access,
+    plan::{ImportAccess, ImportScope, ImportedAgent},
     schedule::ImportedSchedule,
-    variables::Variables,
     yaml::Yaml,
 };
 
@@ -127,14 +126,11 @@ impl Extension {
         Ok(ImportedAgent { sync_replication: self.sync_replication.or(long_form), ..agent })
     }
 
-    /// Returns the agents under `agents`. Their variables become secrets if the values come from
-    /// outside the file.
+    /// Returns the agents under `agents`, whose file has the access `to_shell`.
     pub(crate) fn agents(
         &self,
         prefix: Option<&Name>,
-        references: &Variables,
-        plain: &[String],
-        notes: &mut ImportNotes,
+        to_shell: &[ImportAccess],
     ) -> Result<Vec<ImportedAgent>, String> {
         let mut agents = Vec::new();
         for (name, fields) in &self.agents {
@@ -142,19 +138,7 @@ impl Extension {
                 .read_agent(name, fields, prefix)
                 .map_err(|error| format!("x-covey: agents: {name}: {error}"))?;
 
-            // `plain` lists the variables that must not become secrets. Add those whose value is
-            // written in the file itself, even if they look like credentials.
-            let origins = VariableOrigins { references, sources: [].into(), plain };
-            let mut plain = plain.to_vec();
-            if let Some(env) = access::variables_mut(&mut agent.spec.runtime) {
-                for (variable, value) in env.iter() {
-                    if origins.source(variable, value).is_none() {
-                        plain.push(variable.clone());
-                    }
-                }
-            }
-
-            access::derive(&mut agent, &VariableOrigins { plain: &plain, ..origins }, notes)?;
+            access::derive(&mut agent, to_shell)?;
             agents.push(agent);
         }
 

@@ -14,7 +14,6 @@ mod assistant;
 mod compare;
 mod compose;
 mod computer_address;
-mod credential;
 mod export;
 mod extension;
 mod files;
@@ -22,10 +21,9 @@ mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod home_services;
+mod kept_secrets;
 mod mounts;
 mod own_address;
-mod passwords;
-mod plain_text;
 mod plan;
 mod portable;
 mod procfile;
@@ -47,7 +45,6 @@ pub use export::ClusterFile;
 pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};
 pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount, OwnMount};
-pub use passwords::PlainPasswords;
 pub use plan::{
     Adoption, ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan,
     ImportScope, ImportedAgent, ImportedSecret, PlannedMount, SERVER_START_MS, WrittenFiles,

@@ -25,6 +25,9 @@ use ts_rs::TS;
 pub use self::adoption::{Adoption, WrittenFiles};
 use crate::{schedule::ImportedSchedule, stack::StackSources};
 
+/// Text in place of a value that is not shown.
+pub(crate) const MASK: &str = "••••••";
+
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub const SERVER_START_MS: u64 = 60_000;
 
@@ -151,14 +154,8 @@ pub enum ImportAccess {
     Privilege { name: String },
     /// Secret of the cluster whose value the file does not supply.
     Secret { name: SecretName },
-    /// Variable whose value comes from outside the file, or looks like a credential.
-    Variable {
-        name: String,
-        /// File or variables that supply the value; `None` if the imported file states it.
-        source: Option<String>,
-        /// `false` if the value stays in the specification, which every member can read.
-        is_secret: bool,
-    },
+    /// Variable of the importing shell that the file reads.
+    Variable { name: String },
 }
 
 /// Differences between a file and the agents; equal notes about several services are joined.
@@ -373,13 +370,26 @@ impl ImportPlan {
         folders
     }
 
-    /// Returns a copy that is safe to print: without secret values and without the compose files.
+    /// Returns a copy that is safe to print: without the values of secrets and variables, and
+    /// without the compose files.
     #[must_use]
     pub fn without_secrets(&self) -> Self {
         let mut plan = self.clone();
         for agent in &mut plan.agents {
             agent.secrets.clear();
             agent.sources = None;
+            let variables: Vec<_> = match &mut agent.spec.runtime {
+                Runtime::Program(program) => vec![&mut program.env],
+                Runtime::Project(project) => project
+                    .services
+                    .values_mut()
+                    .map(|service| &mut service.env)
+                    .collect(),
+                Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
+            };
+            for value in variables.into_iter().flat_map(|env| env.values_mut()) {
+                MASK.clone_into(value);
+            }
         }
         plan
     }

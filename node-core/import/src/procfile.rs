@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use covey_types::agent::{AgentLimits, AgentSpec, Port, Program, RestartPolicy, Runtime};
 
 use crate::{
-    access::{self, VariableOrigins},
+    access,
     plan::{
         ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent, SERVER_START_MS,
         agent_name,
@@ -63,19 +63,12 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
         }
 
-        // Every variable from `.env` counts as a credential, whatever its name.
-        let sources = env
-            .keys()
-            .map(|variable| (variable.clone(), ".env".to_owned()))
-            .collect();
         let spec = process_spec(source, name, command, &folder, env)?;
         spec.check().map_err(|error| format!("line {number}: {error}"))?;
 
         let ends_first = name == RELEASE;
         let mut agent = ImportedAgent { ends_first, ..ImportedAgent::new(name.to_owned(), spec) };
-        let plain = &source.options.plain;
-        let origins = VariableOrigins { references: &variables, sources, plain };
-        access::derive(&mut agent, &origins, &mut notes)?;
+        access::derive(&mut agent, &access::to_shell(source, &variables))?;
         agents.push(agent);
     }
 

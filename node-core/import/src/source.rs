@@ -20,8 +20,6 @@ pub struct ImportOptions {
     pub prefix: Option<Name>,
     /// Profiles of services to include.
     pub profiles: Vec<String>,
-    /// Names of the variables that do not become secrets.
-    pub plain: Vec<String>,
     /// Compose files to merge into the first, in place of its override file.
     pub overrides: Vec<PathBuf>,
     /// Name of the project in Compose, as with its option `--project-name`.

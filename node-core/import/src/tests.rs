@@ -89,7 +89,9 @@ fn configuration_of_an_assistant_is_read_as_editors_read_it() {
 
     assert_eq!(FileFormat::of(name, text), Some(FileFormat::Assistant));
     assert_eq!(plan.agents.len(), 1);
-    assert_eq!(plan.agents[0].secrets[0].value.reveal(), "3");
+    assert!(
+        matches!(&plan.agents[0].spec.runtime, Runtime::Program(it) if it.env["RETRIES"] == "3")
+    );
     let left_out = plan
         .notes
         .0
@@ -195,8 +197,8 @@ fn second_apply_changes_nothing_whatever_the_cluster_has_chosen() {
     let text = text.replace("PASSWORD: a", "PASSWORD: horse");
     let comparison = cluster.compare(&compose(&text, &ImportOptions::default()).unwrap());
     assert_eq!(summary(&comparison), ["Change db"]);
-    assert_eq!(comparison.steps[0].changes[0].field, "secret db/db/DB_PASSWORD");
-    assert!(!format!("{comparison:?}").contains("horse"));
+    assert_eq!(comparison.steps[0].changes[0].field, "runtime.services.db.env.DB_PASSWORD");
+    assert!(!format!("{:?}", comparison.steps[0].changes).contains("horse"));
 }
 
 #[test]
@@ -324,60 +326,6 @@ fn export_keeps_texts_that_yaml_or_compose_would_change() {
 }
 
 #[test]
-fn plan_and_export_name_each_password_that_stays_in_plain_text() {
-    let text = "
-name: shop
-services:
-  db:
-    image: postgres
-    environment: { ROOT_PASSWORD: '${DB}', OTHER_PASSWORD: postgres }
-    healthcheck: { test: 'mysqladmin ping -p${DB}' }
-    labels: { widget.key: '${API}' }
-  cache: { image: redis, command: 'redis-server --requirepass ${REDIS}' }
-x-covey:
-  schedules:
-    backup: { cron: '0 2 * * *', job: { command: [restic], env: { PASSWORD: '${X}' }, secrets: [S3] } }
-";
-    let environment = [("DB", "correct"), ("API", "horse"), ("REDIS", "battery"), ("X", "staple")];
-    let environment = environment
-        .map(|(name, value)| (name.to_owned(), value.to_owned()))
-        .into();
-
-    let plan = compose(text, &ImportOptions { environment, ..ImportOptions::default() }).unwrap();
-    let mut cluster = cluster_of(&plan);
-    let export = cluster.export();
-
-    for part in [
-        "db.health.test has the value of ROOT_PASSWORD",
-        "db.labels.widget.key has the value of API",
-        "cache.command has the value of REDIS",
-        "shop/backup: env.PASSWORD has the value of X",
-        "shop/backup: it gets the secret S3",
-    ] {
-        assert!(
-            plan.notes.0.iter().any(|note| note.text.contains(part)),
-            "{part}: {:?}",
-            plan.notes
-        );
-    }
-    assert_eq!(
-        Vec::from_iter(cluster.plain_passwords().fields),
-        [
-            "shop/backup: env.PASSWORD",
-            "shop: cache.command",
-            "shop: db.health.test",
-            "shop: db.labels.widget.key"
-        ]
-    );
-    assert!(export.warnings[1].ends_with("the secrets shop/db/ROOT_PASSWORD."), "{export:?}");
-    assert!(export.omissions[0].ends_with("the secrets S3, shop/db/OTHER_PASSWORD."), "{export:?}");
-
-    // A computer that cannot read the secrets does not claim that they are absent.
-    cluster.secrets.values_mut().for_each(|value| *value = None);
-    assert!(cluster.export().omissions[0].ends_with("the secrets S3."));
-}
-
-#[test]
 fn environment_file_sees_the_variables_of_earlier_files() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
@@ -387,44 +335,38 @@ fn environment_file_sees_the_variables_of_earlier_files() {
 
     let plan = crate::plan_file(&file, &ImportOptions::default()).unwrap();
 
-    let url = plan.agents[0]
-        .secrets
-        .iter()
-        .find(|secret| secret.name.variable() == "URL");
-    assert_eq!(url.unwrap().value.reveal(), "http://db:5");
+    let services = &plan.agents[0].spec.compose_project().unwrap().services;
+    assert_eq!(services["web"].env["URL"], "http://db:5");
 }
 
 #[test]
-fn credentials_become_secrets_of_their_agent() {
-    let text = "services: { db: { image: x, environment: { A: 'at ${OUTSIDE}', B: inside, \
-                DB_PASSWORD: horse, KEPT_KEY: k, PASSED: null, URL: 'pg://ann:horse@pg' } } }";
-    let environment = [("OUTSIDE", "battery"), ("PASSED", "staple")];
-    let environment = environment
-        .map(|(name, value)| (name.to_owned(), value.to_owned()))
-        .into();
-    let plain = vec!["KEPT_KEY".to_owned()];
+fn variables_stay_in_the_specification_and_those_of_the_shell_are_listed() {
+    let text = "services: { db: { image: x, command: '${ARG}', environment: { \
+                A: 'at ${OUTSIDE}', DB_PASSWORD: horse, PASSED: null } } }
+x-covey: { schedules: { backup: { cron: '0 2 * * *', job: { command: [restic], secrets: [S3] } } } }";
+    let environment =
+        ["ARG", "OUTSIDE", "PASSED", "UNUSED"].map(|it| (it.to_owned(), "x".to_owned()));
 
-    let plan = compose(text, &ImportOptions { environment, plain, ..ImportOptions::default() });
+    let options = ImportOptions { environment: environment.into(), ..ImportOptions::default() };
+    let plan = compose(text, &options).unwrap();
 
-    let agent = plan.unwrap().agents.remove(0);
-    let secrets = agent.secrets.iter();
-    let secrets = secrets.map(|secret| format!("{}={}", secret.name, secret.value.reveal()));
-    assert_eq!(
-        secrets.collect::<Vec<_>>(),
-        [
-            "db/db/A=at battery",
-            "db/db/DB_PASSWORD=horse",
-            "db/db/PASSED=staple",
-            "db/db/URL=pg://ann:horse@pg"
-        ]
-    );
+    let agent = &plan.agents[0];
+    let env = &agent.spec.compose_project().unwrap().services["db"].env;
+    assert_eq!(Vec::from_iter(env.values()), ["at x", "horse", "x"]);
+    assert_eq!((agent.secrets.len(), agent.spec.secrets.len()), (0, 0));
+    let listed =
+        ["ARG", "OUTSIDE", "PASSED"].map(|it| ImportAccess::Variable { name: it.to_owned() });
+    assert!(agent.access.ends_with(&listed), "{:?}", agent.access);
     assert!(
-        agent.spec.secrets.len() == 4 && agent.spec.secrets.iter().all(|name| agent.supplies(name))
+        plan.notes
+            .0
+            .iter()
+            .any(|note| note.text == "schedule db/backup: it gets the secret S3")
     );
-    let Runtime::Project(project) = &agent.spec.runtime else {
-        panic!()
-    };
-    assert_eq!(project.services["db"].env.keys().collect::<Vec<_>>(), ["B", "KEPT_KEY"]);
+
+    let export = cluster_of(&plan).export();
+    assert!(export.warnings[0].starts_with("Keep this file private"), "{export:?}");
+    assert!(export.omissions[0].ends_with("the secrets S3."), "{export:?}");
 }
 
 #[test]
@@ -443,15 +385,13 @@ fn remote_server_is_left_out_with_advice_and_without_its_key() {
 }
 
 #[test]
-fn variables_of_an_assistant_become_secrets() {
+fn printed_plan_has_no_value_of_a_variable() {
     let text = r#"{ "mcpServers": { "hub": { "command": "hub", "env": { "PAT": "horse" } } } }"#;
 
     let plan =
         plan_text(Path::new("mcp.json"), text.to_owned(), &ImportOptions::default()).unwrap();
 
-    let source = Some("env".to_owned());
-    let variable = ImportAccess::Variable { name: "PAT".to_owned(), source, is_secret: true };
-    assert!(plan.agents[0].access.contains(&variable), "{plan:?}");
+    assert!(serde_json::to_string(&plan).unwrap().contains("horse"));
     assert!(
         !serde_json::to_string(&plan.without_secrets())
             .unwrap()

@@ -26,10 +26,10 @@ covey_node::commands! {
         Observer Read "List the keys of assistants" "List the assistants that have a key for this \
         computer, with their tools." ["mcp", "token", "access"];
     "assistant.add_key" assistant::add_key: AddAssistantKey => NewAssistantKey,
-        Operator T0 "Create a key for an assistant" "Create a key that opens chosen servers and \
+        Admin T0 "Create a key for an assistant" "Create a key that opens chosen servers and \
         tools on this computer." ["mcp", "token", "connect", "http"];
     "assistant.replace_key" assistant::replace_key: ReplaceAssistantKey => NewAssistantKey,
-        Operator T1 "Replace the key of an assistant" "Replace a key by a new one for the same \
+        Admin T1 "Replace the key of an assistant" "Replace a key by a new one for the same \
         tools." ["mcp", "token", "rotate", "leaked"];
     "assistant.revoke_key" assistant::revoke_key: RevokeAssistantKey => (),
         Observer T1 "Revoke the key of an assistant" "Revoke a key, and end its open calls."
@@ -38,12 +38,12 @@ covey_node::commands! {
         Observer Read "List the keys for models" "List the people and programs that have a key for \
         the models, with their usage." ["api key", "budget", "tokens", "llm"];
     "model.add_key" model_key::add: AddModelKey => NewModelKey,
-        Operator T0 "Create a key for models" "Create a key with which a phone or a program without \
+        Admin T0 "Create a key for models" "Create a key with which a phone or a program without \
         Covey uses the models." ["api key", "phone", "lan", "openai", "llm"];
     "model.set_budget" model_key::set_budget: SetModelBudget => (),
-        Operator T0 "Change the budget of a key" "Limit the tokens that a key uses in a day or a \
+        Admin T0 "Change the budget of a key" "Limit the tokens that a key uses in a day or a \
         month." ["api key", "quota", "limit", "llm"];
     "model.revoke_key" model_key::revoke: RevokeModelKey => (),
-        Operator T1 "Revoke a key for models" "End the access of a key on all computers."
+        Admin T1 "Revoke a key for models" "End the access of a key on all computers."
         ["api key", "delete", "lost", "llm"];
 }

@@ -8,6 +8,7 @@ mod detector;
 mod events;
 mod gossip;
 mod lobby;
+mod log_version;
 mod migration;
 mod seq_range;
 mod takeover_lease;
@@ -24,6 +25,7 @@ pub use lobby::{
     Commitment, DiscoveredNode, DiscoveryMethod, Hello, HostProof, JoinerProof, LobbyAnswer,
     LobbyFailure, LobbyRequest, Nonce, Referral, Refusal,
 };
+pub use log_version::LogVersion;
 pub use migration::{MigrationMessage, TransferId};
 pub use seq_range::SeqRange;
 pub use takeover_lease::{LeaseGrant, LeaseMessage, LeaseRequest};

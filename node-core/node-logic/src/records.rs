@@ -68,5 +68,5 @@ pub use update::{DecisionRecord, SpecVersion, UpdateFailure, UpdateRecord};
 pub use variable::{CrdtWrite, LocalVariable, MergeTerms, VariableEntry};
 pub use views::{MemberViews, PeerState};
 pub use write::{SharedWrite, WriteSignature};
-pub(crate) use write::{write_hash, write_id};
+pub(crate) use write::{original_id, write_hash, write_id};
 pub use writer::WriterId;

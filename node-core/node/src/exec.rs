@@ -42,7 +42,7 @@ pub(crate) struct ExecRequest {
 
 impl TunnelRequest for ExecRequest {
     const NAME: &'static str = "exec";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
 }
 
 /// Serves the commands of members, and returns the sessions of this node.

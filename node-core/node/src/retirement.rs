@@ -42,7 +42,7 @@ pub(crate) struct SnapshotCopy {
 
 impl TunnelRequest for SnapshotCopy {
     const NAME: &'static str = "snapshot_copy";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
 }
 
 /// Request by which a member asks an admin to revoke the member's own certificate.

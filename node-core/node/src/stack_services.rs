@@ -22,7 +22,7 @@ pub(crate) struct ServiceActionQuery {
 
 impl PeerQuery for ServiceActionQuery {
     const NAME: &'static str = "service_action";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     // A database may be allowed many minutes to stop.
     const TIMEOUT: Duration = Duration::from_mins(30);
     type Response = Result<(), String>;

@@ -211,7 +211,7 @@ async fn two_nodes_meet_pair_and_call_each_other() {
     let a = site.start("a").await;
     let b = site.start("b").await;
 
-    join(&b, &a, Role::Operator).await;
+    join(&b, &a, Role::Admin).await;
     a.command(a.id(), echo("hello")).await.unwrap();
     wait_until(&b, |views| !views.agents.is_empty()).await;
 
@@ -230,8 +230,8 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
     let site = Site::new();
     let nodes = [site.start("a").await, site.start("b").await, site.start("c").await];
     let [a, b, c] = &nodes;
-    join(b, a, Role::Operator).await;
-    join(c, a, Role::Operator).await;
+    join(b, a, Role::Admin).await;
+    join(c, a, Role::Admin).await;
     // A node that lacks the record of `c` cannot place an agent there, and would take it itself.
     for node in [a, b] {
         wait_until(node, |views| {
@@ -272,7 +272,7 @@ async fn node_that_leaves_hands_its_agents_over() {
     let site = Site::new();
     let a = site.start("a").await;
     let b = site.start("b").await;
-    join(&b, &a, Role::Operator).await;
+    join(&b, &a, Role::Admin).await;
     for n in 0..10 {
         a.command(a.id(), echo(&format!("agent-{n}"))).await.unwrap();
     }
@@ -299,7 +299,7 @@ async fn members_reconnect_after_a_full_shutdown() {
     let site = Site::new();
     let a = site.start("a").await;
     let b = site.start("b").await;
-    join(&b, &a, Role::Operator).await;
+    join(&b, &a, Role::Admin).await;
     b.command(b.id(), echo("hello")).await.unwrap();
     wait_until(&a, |views| views.agents.len() == 1).await;
     a.stop("test").await;

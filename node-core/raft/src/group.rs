@@ -61,6 +61,7 @@ use super::{
     packet::{RaftRequest, RaftResponse},
     peer_client::{RaftCallError, RaftCalls, RaftTransport},
     proposal_numbers::{ProposalNumber, ProposalNumbers},
+    redaction::{RedactionMark, RedactionRule},
     snapshot::IncomingSnapshot,
     state_machine::{LogEnd, Raft, StateMachine},
     timing::Timing,
@@ -112,6 +113,7 @@ pub struct RaftGroup {
     role: watch::Receiver<ServerMetrics>,
     /// Chunks of a snapshot that the leader is sending.
     pub(super) incoming_snapshot: Mutex<IncomingSnapshot>,
+    pub(super) redaction: RedactionMark,
     /// Raft clock, while this node leads.
     pub(super) clock: LeaderClock,
     /// Start and duration of each lease, as observed by this node.
@@ -203,6 +205,7 @@ impl RaftGroup {
         let group =
             Self::start(store, group_id, me, transport, membership, thresholds, Self::config())
                 .await?;
+        group.redaction.load(path);
         group.start_overlay_task();
         Ok(group)
     }
@@ -219,7 +222,9 @@ impl RaftGroup {
     ) -> Result<Arc<Self>, ConsensusError> {
         let LoadedStore { id, log, state, overlay } = store;
         let calls = Arc::new(RaftCalls::new(transport, group_id)?);
-        let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
+        let redaction =
+            Some(RedactionRule { membership: membership.clone(), state: state.clone() });
+        let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone(), redaction };
 
         let create = Raft::new(id, Arc::new(config), links, log.clone(), state.clone());
         let raft = Box::pin(create)
@@ -250,6 +255,7 @@ impl RaftGroup {
             eligibility: Eligibility::default(),
             role,
             incoming_snapshot: Mutex::default(),
+            redaction: RedactionMark::default(),
             clock: LeaderClock::default(),
             leases: Mutex::default(),
             stewards: StewardHistory::default(),
@@ -383,6 +389,7 @@ impl RaftGroup {
             agent: agent.cloned(),
             id: Some(number.id),
             key,
+            private_outputs: self.state.read(|state| state.private_outputs(&proposal)),
             ..ProposalEntry::new(self.me, clock::wall(), proposal)
         };
         self.authorise(self.me, &entry)?;

@@ -161,6 +161,7 @@ impl RaftGroup {
             .nodes()
             .map(|(id, peer)| (*id, peer.node()))
             .filter(|(id, node)| *id != leaver && self.is_reachable(*id, *node))
+            .filter(|(id, _)| !self.calls.redacted.lock().contains(id))
             .collect();
 
         let electorate = self.membership.borrow().electorate();

@@ -176,6 +176,13 @@ impl GroupFollower {
         Ok(())
     }
 
+    /// Replaces the store by an empty one with a new Raft id. The quarantine makes that atomic.
+    async fn discard_store(&self, path: &Path) -> std::io::Result<()> {
+        let discarded = disk::quarantine_store(path)?;
+        self.try_open(path).await.map_err(std::io::Error::other)?;
+        covey_os::folder::remove(&discarded)
+    }
+
     fn set_fault(&self, fault: RaftStoreFault) {
         let fault = Some(fault);
         if *self.fault.borrow() != fault {
@@ -193,6 +200,14 @@ impl GroupFollower {
         let is_stopped = group.as_ref().is_none_or(|group| group.has_stopped());
 
         match (fault, group) {
+            (_, Some(group)) if group.redaction.awaits_replacement() => {
+                tracing::info!("redacted Raft store is replaced");
+                self.close_group().await;
+                if let Err(error) = self.discard_store(&path).await {
+                    let reason = error.to_string();
+                    self.set_fault(RaftStoreFault::Unusable { path, reason });
+                }
+            }
             (Some(RaftStoreFault::Damaged { .. }), _) => {
                 // Members that have joined in the meantime can refill an empty store.
                 if self.has_other_members() {

@@ -24,6 +24,7 @@ use super::{
     disk::LogDisk,
     packet::{AppendResponse, RaftRequest, RaftResponse, RemoteError},
     peer_client::{RaftCallError, RaftCalls},
+    redaction::{RedactionRule, redact_append, redact_snapshot},
     replication::ReplicationStream,
     snapshot::chunk_at,
     types::{RaftId, RaftNode, Snapshot, Types, Vote},
@@ -44,6 +45,8 @@ const CHUNK_ATTEMPTS: u32 = 5;
 pub(super) struct RaftLinks {
     pub(super) calls: Arc<RaftCalls>,
     pub(super) disk: LogDisk,
+    /// `None` sends the whole log to all members.
+    pub(super) redaction: Option<RedactionRule>,
 }
 
 /// Link to one member.
@@ -51,6 +54,7 @@ pub(super) struct RaftLinks {
 pub(super) struct RaftPeer {
     calls: Arc<RaftCalls>,
     disk: LogDisk,
+    redaction: Option<RedactionRule>,
     /// Raft id of the member.
     target: RaftId,
     /// Node on which the member runs.
@@ -71,11 +75,22 @@ impl RaftNetworkFactory<Types> for RaftLinks {
         let calls = Arc::clone(&self.calls);
         let disk = self.disk.clone();
         let stream = ReplicationStream::new(Arc::clone(&calls), *peer, target);
-        RaftPeer { calls, disk, target, peer: *peer, last_ack: None, stream }
+        let redaction = self.redaction.clone();
+        RaftPeer { calls, disk, redaction, target, peer: *peer, last_ack: None, stream }
     }
 }
 
 impl RaftPeer {
+    /// Returns `true` if the member gets the redacted log, and from then on keeps it from voting.
+    fn needs_redaction(&self) -> bool {
+        let rule = self.redaction.as_ref();
+        let applies = rule.is_some_and(|rule| rule.applies_to(self.target, self.peer.node()));
+        if applies {
+            self.calls.redacted.lock().insert(self.target);
+        }
+        applies
+    }
+
     async fn request(
         &self,
         request: RaftRequest,
@@ -136,10 +151,19 @@ impl RaftPeer {
     async fn request_append(&mut self, rpc: AppendEntriesRequest<Types>) -> AppendOutcome {
         let (previous, last, commit) = (rpc.prev_log_id, rpc.last_log_id(), rpc.leader_commit);
         let sent_at = Instant::now();
-        let response = self.request(RaftRequest::Append(rpc), Duration::ZERO).await?;
+        let is_redacted = self.needs_redaction();
+        let request = if is_redacted {
+            redact_append(rpc)
+        } else {
+            RaftRequest::Append(rpc)
+        };
+        let response = self.request(request, Duration::ZERO).await?;
 
         match (response, previous) {
             (RaftResponse::Append(Ok(AppendResponse::Success)), _) => {
+                if !is_redacted {
+                    self.calls.redacted.lock().remove(&self.target);
+                }
                 self.last_ack = Some(sent_at);
                 self.stream.on_acknowledged(commit);
                 Ok(Ok(last))
@@ -159,16 +183,26 @@ impl RaftPeer {
     async fn send_snapshot(
         &self,
         vote: Vote,
-        snapshot: &Snapshot,
+        mut snapshot: Snapshot,
         limit: Duration,
     ) -> Result<SnapshotResponse<Types>, RpcError> {
+        let is_altered = self
+            .needs_redaction()
+            .then(|| redact_snapshot(&mut snapshot))
+            .transpose()
+            .map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
+
         let mut offset = 0;
         let mut failures = 0;
         loop {
-            let (chunk, next_offset) = chunk_at(vote, snapshot, offset);
+            let (chunk, next_offset) = chunk_at(vote, &snapshot, offset);
             let is_last = chunk.done;
+            let request = match is_altered {
+                Some(is_altered) => RaftRequest::RedactedInstall { chunk, is_altered },
+                None => RaftRequest::Install(chunk),
+            };
 
-            match self.request(RaftRequest::Install(chunk), limit).await {
+            match self.request(request, limit).await {
                 Ok(RaftResponse::Install(Ok(response))) if is_last || response.vote > vote => {
                     return Ok(response);
                 }
@@ -256,7 +290,7 @@ impl RaftNetworkV2<Types> for RaftPeer {
         tokio::select! {
             biased;
             closed = cancel => Err(closed.into()),
-            response = self.send_snapshot(vote, &snapshot, option.hard_ttl()) => Ok(response?),
+            response = self.send_snapshot(vote, snapshot, option.hard_ttl()) => Ok(response?),
         }
     }
 

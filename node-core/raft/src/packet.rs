@@ -69,9 +69,30 @@ pub(super) enum RaftRequest {
     /// Asks whether so many voters have lost their stores that the recipient's group needs a forced
     /// recovery. Sent by a node with an empty store, which cannot know.
     AwaitsRecovery,
+    /// Append for an observer. `is_altered` is `false` if it had nothing to redact.
+    RedactedAppend {
+        append: AppendEntriesRequest<Types>,
+        is_altered: bool,
+    },
+    /// Chunk of a snapshot for an observer.
+    RedactedInstall {
+        chunk: SnapshotChunk,
+        is_altered: bool,
+    },
 }
 
 impl RaftRequest {
+    /// Returns `true` for an append, and for a chunk of a snapshot.
+    pub(super) fn carries_log(&self) -> bool {
+        matches!(
+            self,
+            Self::Append(_)
+                | Self::Install(_)
+                | Self::RedactedAppend { .. }
+                | Self::RedactedInstall { .. }
+        )
+    }
+
     /// Returns `true` if the recipient responds without asking other members. Only such a request
     /// is useful for measuring the round-trip time.
     pub(super) fn takes_one_round_trip(&self) -> bool {

@@ -69,6 +69,9 @@ pub(super) struct RaftCalls {
     /// Raft ids that no longer exist. A node that loses its Raft store comes back with a new id,
     /// and rejects requests that are addressed to the old id.
     replaced: Mutex<BTreeSet<RaftId>>,
+    /// Members to which this leader has sent the redacted log, and that have not acknowledged the
+    /// whole one since. They must not become voters.
+    pub(super) redacted: Mutex<BTreeSet<RaftId>>,
     /// Requests whose response yields a round-trip sample, even if the response arrives after the
     /// timeout.
     measured_requests: Mutex<BTreeMap<u64, MeasuredRequest>>,
@@ -131,6 +134,7 @@ impl RaftCalls {
             next_id,
             pending_replies: Mutex::default(),
             replaced: Mutex::default(),
+            redacted: Mutex::default(),
             measured_requests: Mutex::default(),
             timing: Timing::new(),
         })

@@ -44,9 +44,13 @@ impl RaftGroup {
                     // Our view of the sender's role may be out of date, so we answer `NotLeader`,
                     // which makes the sender try again. Appends and snapshots get no response,
                     // because a leader would resend them in a tight loop.
-                    if !matches!(request, RaftRequest::Append(_) | RaftRequest::Install(_)) {
+                    if !request.carries_log() {
                         self.calls.send_response(from, id, RaftResponse::NotLeader);
                     }
+                    return;
+                }
+
+                if !self.fits_store(&request) {
                     return;
                 }
 
@@ -81,7 +85,7 @@ impl RaftGroup {
     /// Executes a request that has passed the checks of `on_message`.
     async fn handle_request(&self, from: NodeId, request: RaftRequest) -> RaftResponse {
         match request {
-            RaftRequest::Append(rpc) => {
+            RaftRequest::Append(rpc) | RaftRequest::RedactedAppend { append: rpc, .. } => {
                 self.on_leader_message(from, rpc.vote);
                 RaftResponse::Append(self.append(rpc).await)
             }
@@ -97,7 +101,7 @@ impl RaftGroup {
             RaftRequest::PreVote { last } => {
                 RaftResponse::PreVote { is_granted: self.grants_pre_vote(last) }
             }
-            RaftRequest::Install(rpc) => {
+            RaftRequest::Install(rpc) | RaftRequest::RedactedInstall { chunk: rpc, .. } => {
                 self.on_leader_message(from, rpc.vote);
                 RaftResponse::Install(self.receive_chunk(rpc).await)
             }

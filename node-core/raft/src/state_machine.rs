@@ -215,6 +215,11 @@ impl StateMachine {
         }
     }
 
+    /// Returns `true` if `member` votes according to the applied entries.
+    pub(super) fn is_voter(&self, member: RaftId) -> bool {
+        self.machine.read().membership.voter_ids().any(|id| id == member)
+    }
+
     /// Reads the applied state.
     pub(super) fn read<T>(&self, reader: impl FnOnce(&ClusterState) -> T) -> T {
         reader(&self.machine.read().state)

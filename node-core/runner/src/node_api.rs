@@ -110,7 +110,7 @@ pub trait CommitTunnel: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> CommitTunnel for T {}
 
-/// Question about an agent that the host asks the cluster's operators and admins.
+/// Question about an agent that the host asks the cluster's admins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostQuestion {
     pub agent: Name,

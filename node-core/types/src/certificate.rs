@@ -11,6 +11,8 @@
 //! A role is taken away again by a [`Revocation`], which an admin sets, or by the [`Departure`] of
 //! a node that leaves by itself. The **subject** of a certificate is the node in its last link.
 
+mod role;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -18,33 +20,20 @@ use std::{
 
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
+pub use self::role::Role;
+use self::role::StoredRole;
 use crate::{
     ids::{ClusterId, NodeId},
     time::Wall,
 };
-
-/// Role of a member; includes the permissions of all preceding roles.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum Role {
-    /// Sees the state of the cluster; changes nothing, hosts nothing.
-    Observer,
-    /// Hosts agents and calls them; changes nothing.
-    Worker,
-    /// Starts, stops and moves agents.
-    Operator,
-    /// Admits and revokes members.
-    Admin,
-}
 
 /// Link of a certificate chain: the role that an issuer grants to a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// Subject of the link.
     pub node: NodeId,
-    pub role: Role,
+    role: StoredRole,
     /// Serial number, unique per issuer. In a succession, it instead identifies the revocation that
     /// capped the node's role, and that the succession overrides.
     pub serial: u64,
@@ -222,7 +211,7 @@ impl Certificate {
     /// Returns the granted role; `None` if the chain is empty.
     #[must_use]
     pub fn role(&self) -> Option<Role> {
-        self.links.last().map(|link| link.role)
+        self.links.last().map(Link::role)
     }
 
     /// Returns the time of issue; `None` if the chain is empty.
@@ -302,7 +291,7 @@ impl Certificate {
             }
 
             issuer = link.node.0;
-            subject = Some((link.node, link.role));
+            subject = Some((link.node, link.role()));
         }
 
         subject.ok_or(CertificateError::Length(0))
@@ -338,8 +327,8 @@ impl Revocations {
 
         let subject_link = certificate.links.last()?;
         match self.limits.get(&subject_link.node) {
-            Some(revocation) => revocation.role.map(|max_role| max_role.min(subject_link.role)),
-            None => Some(subject_link.role),
+            Some(revocation) => revocation.role.map(|max_role| max_role.min(subject_link.role())),
+            None => Some(subject_link.role()),
         }
     }
 
@@ -447,10 +436,16 @@ impl Revocations {
 }
 
 impl Link {
+    /// Returns the granted role.
+    #[must_use]
+    pub fn role(&self) -> Role {
+        self.role.into()
+    }
+
     /// Returns `true` if the subject signed this link itself, to become an admin.
     #[must_use]
     pub fn is_succession(&self) -> bool {
-        self.issuer == self.node.0 && self.role == Role::Admin
+        self.issuer == self.node.0 && self.role == StoredRole::Admin
     }
 
     fn id(&self, cluster: ClusterId) -> LinkId {
@@ -475,6 +470,7 @@ impl Link {
         let issuer = key.verifying_key().to_bytes();
         // The signed bytes do not include this placeholder.
         let signature = NodeSignature([0; 64]);
+        let role = role.into();
         let mut link = Self { node, role, serial, issued, expires, issuer, signature };
 
         link.signature = NodeSignature(key.sign(&link.signed_bytes(cluster)).to_bytes());
@@ -554,6 +550,23 @@ mod tests {
         NodeId(key(seed).verifying_key().to_bytes())
     }
 
+    #[test]
+    fn stored_operator_is_an_admin_with_a_valid_signature() {
+        let (cluster, founder) = found_cluster();
+        let mut operator = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
+        let link = operator.links.last_mut().unwrap();
+        link.role = StoredRole::Operator;
+        link.signature = NodeSignature(key(2).sign(&link.signed_bytes(cluster)).to_bytes());
+        let stored = crate::wire::to_bytes(&operator).unwrap();
+
+        let operator: Certificate = crate::wire::from_bytes(&stored).unwrap();
+        let admitted = operator.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
+
+        assert_eq!(operator.verify(cluster, Wall(40)), Ok((node(3), Role::Admin)));
+        assert_eq!(admitted.verify(cluster, Wall(40)), Ok((node(4), Role::Worker)));
+        assert_eq!(serde_json::from_str::<Role>("\"operator\"").unwrap(), Role::Admin);
+    }
+
     fn found_cluster() -> (ClusterId, Certificate) {
         let certificate = Certificate::for_founder(&key(1), node(2), Wall(10));
         (certificate.cluster, certificate)
@@ -585,7 +598,7 @@ mod tests {
         let (cluster, founder) = found_cluster();
         let worker = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
         let successor = worker.with_succession(&key(3), 0);
-        let admitted = successor.issue(&key(3), node(4), Role::Operator, 8, Wall(30), None);
+        let admitted = successor.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
         let mut revocations = Revocations::default();
         let roles = |revocations: &Revocations| {
             [&successor, &admitted].map(|certificate| revocations.role(certificate))
@@ -594,8 +607,8 @@ mod tests {
 
         revocations.accept_successions(&successor);
 
-        assert_eq!(roles(&revocations), [Some(Role::Admin), Some(Role::Operator)]);
-        assert_eq!(admitted.verify(cluster, Wall(40)), Ok((node(4), Role::Operator)));
+        assert_eq!(roles(&revocations), [Some(Role::Admin), Some(Role::Worker)]);
+        assert_eq!(admitted.verify(cluster, Wall(40)), Ok((node(4), Role::Worker)));
         assert_eq!(successor.before_succession(), worker);
     }
 
@@ -604,7 +617,7 @@ mod tests {
         let (_, founder) = found_cluster();
         let worker = founder.issue(&key(2), node(3), Role::Worker, 7, Wall(20), None);
         let successor = worker.with_succession(&key(3), 0);
-        let admitted = successor.issue(&key(3), node(4), Role::Operator, 8, Wall(30), None);
+        let admitted = successor.issue(&key(3), node(4), Role::Worker, 8, Wall(30), None);
         let mut revocations = Revocations::default();
         assert_eq!(revocations.valid_part(&successor), Some(worker));
         assert_eq!(revocations.valid_part(&admitted), None);
@@ -626,7 +639,7 @@ mod tests {
     #[test]
     fn changed_role_breaks_the_signature() {
         let (cluster, mut founder) = found_cluster();
-        founder.links[0].role = Role::Observer;
+        founder.links[0].role = StoredRole::Observer;
 
         assert_eq!(founder.verify(cluster, Wall(40)), Err(CertificateError::BadSignature));
     }
@@ -655,10 +668,10 @@ mod tests {
         let forged = second.issue(&key(3), node(5), Role::Admin, 9, Wall(20), None);
         let mut revocations = Revocations::default();
 
-        let operator = Revocation { role: Some(Role::Operator), ..Revocation::default() };
-        revocations.insert(node(3), Arc::new(operator));
+        let worker = Revocation { role: Some(Role::Worker), ..Revocation::default() };
+        revocations.insert(node(3), Arc::new(worker));
 
-        assert_eq!(revocations.role(&second), Some(Role::Operator));
+        assert_eq!(revocations.role(&second), Some(Role::Worker));
         assert_eq!(revocations.role(&forged), None);
         let admin = Revocation { role: Some(Role::Admin), ..Revocation::default() };
         revocations.insert(node(3), Arc::new(admin));
@@ -710,7 +723,7 @@ mod tests {
         assert_eq!(roles, [None, Some(Role::Admin), None]);
         assert!(revocations.keeps(node(2), Role::Admin, &[1; 16]));
         assert!(revocations.keeps(node(2), Role::Worker, &[2; 16]));
-        assert!(!revocations.keeps(node(2), Role::Operator, &[2; 16]));
+        assert!(!revocations.keeps(node(2), Role::Admin, &[2; 16]));
     }
 
     #[test]

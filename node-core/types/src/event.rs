@@ -475,7 +475,7 @@ pub enum BreakerTransition {
     HalfOpen,
     /// Probe calls succeeded: all calls are admitted.
     Closed,
-    /// An operator reset the breaker.
+    /// An admin reset the breaker.
     Reset,
 }
 

@@ -128,7 +128,7 @@ pub enum DiskState {
     ReadOnly,
     /// Writes fail for another reason.
     Failing,
-    /// A store is damaged and needs a decision of an operator.
+    /// A store is damaged and needs a decision of an admin.
     Damaged,
 }
 

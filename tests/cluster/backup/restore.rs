@@ -41,7 +41,7 @@ fn house_burns_and_the_sheet_brings_everything_back_on_one_new_computer() {
     let mut attic = home.pair_second(&desk);
     let mut pi = Node::new(&home.lan, Household::DEVICE, "pi", "programs = \"cluster\"");
     pi.start();
-    pair_as(Role::Operator, &pi, &desk.node);
+    pair_as(Role::Admin, &pi, &desk.node);
     let folder = &home.path("");
     give_to_node(&home, &["usb", "new"]);
     adopt_wiki(&home, &desk);

@@ -7,8 +7,11 @@ use std::{
 
 use covey_cluster::{
     DomainServers, EngineKind, Fault, Household, Image, Lan, Node,
-    api::{CheckKind, DomainCheck, GetAddressStatus, NodeState, ProblemKind, RecordState, Verdict},
-    await_eq, await_ok, await_state, from_json, hold, pair, until,
+    api::{
+        CheckKind, DomainCheck, GetAddressStatus, NodeState, ProblemKind, RecordState, Role,
+        Verdict,
+    },
+    await_eq, await_ok, await_state, from_json, hold, lan_port, pair_as, site, until,
 };
 
 use super::{
@@ -123,27 +126,29 @@ fn outsider_reaches_only_marked_services_and_never_the_panel() {
 }
 
 #[test]
-fn operator_runs_a_named_service_without_the_token_or_the_address() {
+fn worker_runs_a_named_service_without_the_token_or_the_address() {
     let Some((mut cluster, servers)) = with_domain(1, USUAL_LIFETIME) else {
         return;
     };
     let admin = &mut cluster.nodes[0];
-    let mut operator = Node::new(&cluster.lan, 2, "operator", "");
-    operator.start();
-    operator.drop_root();
-    operator.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
-    pair(&operator, admin);
+    let mut worker = Node::new(&cluster.lan, 2, "worker", "");
+    worker.start();
+    worker.drop_root();
+    worker.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
+    pair_as(Role::Worker, &worker, admin);
 
-    serve(&servers, "photos", &operator);
+    admin.start_agent(site("photos").ports([lan_port()]).on(&worker));
+    let page = await_ok("the name answers", || servers.curl(&[PHOTOS]));
+    assert_eq!(page, worker.id().to_string());
 
-    await_eq("only the admin has the token", || domain(&operator).issuers, [admin.id()]);
-    servers.try_set_up(&operator, DomainServers::SECRET).unwrap_err();
-    assert_eq!(operator.cli(&["address", "renew"]).code, Some(1));
-    let search = format!("! grep -rlF {} {}", DomainServers::SECRET, operator.data().display());
+    await_eq("only the admin has the token", || domain(&worker).issuers, [admin.id()]);
+    servers.try_set_up(&worker, DomainServers::SECRET).unwrap_err();
+    assert_eq!(worker.cli(&["address", "renew"]).code, Some(1));
+    let search = format!("! grep -rlF {} {}", DomainServers::SECRET, worker.data().display());
     servers.run(&search);
 
     admin.pull_plug();
-    operator.await_member(admin, NodeState::Down);
+    worker.await_member(admin, NodeState::Down);
     hold(OBSERVATION);
     assert!(cluster.lan.holders(Lan::CLUSTER_ADDRESS).is_empty());
     servers.curl(&[PHOTOS]).unwrap_err();

@@ -21,20 +21,14 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Returns a cluster of `size` operators, on a network with `strangers` additional hosts that
+    /// Returns a cluster of `size` admins, on a network with `strangers` additional hosts that
     /// run no node.
     ///
     /// Every member runs programs of the other members. Returns `None` if network namespaces are
     /// not available.
     #[must_use]
     pub fn new(size: u8, strangers: u8) -> Option<Self> {
-        Some(Self::with_role(Role::Operator, size, Lan::new(size + strangers)?))
-    }
-
-    /// Returns a cluster of `size` admins, on a network without additional hosts.
-    #[must_use]
-    pub fn of_admins(size: u8) -> Option<Self> {
-        Some(Self::with_role(Role::Admin, size, Lan::new(size)?))
+        Some(Self::with_role(Role::Admin, size, Lan::new(size + strangers)?))
     }
 
     /// Returns a cluster of `size` admins on a network with a router.
@@ -223,7 +217,7 @@ pub fn start_all(nodes: &mut [Node]) {
 ///
 /// If a step takes too long or the codes differ.
 pub fn pair(joiner: &Node, host: &Node) {
-    pair_as(Role::Operator, joiner, host);
+    pair_as(Role::Admin, joiner, host);
 }
 
 /// Pairs two nodes; `joiner` gets this role.

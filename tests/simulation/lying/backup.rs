@@ -22,7 +22,7 @@ use super::*;
 const PASSWORD: &str = "correct horse";
 
 #[test]
-fn operator_can_neither_read_nor_change_the_backup() {
+fn worker_can_neither_read_nor_change_the_backup() {
     let mut world = cluster_with_backup();
     let admin = world.id(0);
     back_up(&mut world, 0);
@@ -56,10 +56,10 @@ fn operator_can_neither_read_nor_change_the_backup() {
 #[test]
 fn later_admin_gets_the_password_and_a_former_one_is_reported() {
     let mut world = cluster_with_backup();
-    let [founder, operator] = [0, 1].map(|index| world.id(index));
+    let [founder, worker] = [0, 1].map(|index| world.id(index));
     world.kill(0);
 
-    run(&mut world, 2, Command::SetRole { node: operator, role: Role::Admin });
+    run(&mut world, 2, Command::SetRole { node: worker, role: Role::Admin });
     assert!(world.run_until(TIMEOUT, |world| has_password(world, 1)));
 
     run(&mut world, 2, Command::Revoke { node: founder });
@@ -142,7 +142,7 @@ fn turning_off_does_not_undo_a_concurrent_change_of_the_password() {
 #[test]
 fn lone_computer_brings_its_backup_along_or_reports_its_end() {
     for (role, host_has_backup, version) in
-        [(Role::Admin, false, Some(1)), (Role::Admin, true, Some(2)), (Role::Operator, false, None)]
+        [(Role::Admin, false, Some(1)), (Role::Admin, true, Some(2)), (Role::Worker, false, None)]
     {
         let mut world = World::new(setup(1, 2));
         world.boot_all();
@@ -176,7 +176,7 @@ fn backup_stays_with_the_cluster_when_an_admin_leaves() {
 }
 
 #[test]
-fn operator_reports_an_interrupted_and_overdue_backup_while_no_admin_is_up() {
+fn worker_reports_an_interrupted_and_overdue_backup_while_no_admin_is_up() {
     let mut world = cluster_with_backup();
     change(&mut world, 0, BackupCommand::Begin(BackupWork::Backup));
     world.run_for(Duration::from_secs(2));
@@ -222,11 +222,11 @@ fn backup_counts_only_for_its_data_set_and_repository_and_names_what_it_leaves_o
     assert_eq!(world.agent(0, &notes).unwrap().backup.unwrap().taken, None);
 }
 
-/// Returns the admins 0 and 2 and the operator 1, after the set-up of a backup.
+/// Returns the admins 0 and 2 and the worker 1, after the set-up of a backup.
 fn cluster_with_backup() -> World {
     let mut world = World::cluster(setup(1, 3));
-    let operator = world.id(1);
-    run(&mut world, 0, Command::SetRole { node: operator, role: Role::Operator });
+    let worker = world.id(1);
+    run(&mut world, 0, Command::SetRole { node: worker, role: Role::Worker });
     set_up(&mut world, 0, 1);
     world.run_for(Duration::from_secs(5));
     assert!(has_password(&world, 2));

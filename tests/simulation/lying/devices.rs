@@ -79,7 +79,7 @@ fn revocation_outlasts_a_concurrent_demotion_of_its_writer() {
 }
 
 #[test]
-fn operator_forges_no_key_and_no_admin_deletes_a_revocation() {
+fn worker_forges_no_key_and_no_admin_deletes_a_revocation() {
     let mut world = cluster_with_code();
     assert!(finish(&mut world, 0, KEY));
     let record = node(&world, 0).domain_device(KEY).unwrap().record;
@@ -138,18 +138,15 @@ fn device_runs_no_program_where_its_admin_may_not() {
     refuse_foreign_programs(&mut world, 1);
 
     let roles = [0, 1].map(|index| node(&world, index).domain_device(KEY).unwrap().local_role);
-    assert_eq!(roles, [DeviceRole::Operator, DeviceRole::Responder]);
+    assert_eq!(roles, [DeviceRole::Admin, DeviceRole::Responder]);
 }
 
 /// Returns three admins with a domain, of which the first has begun to pair a phone.
 fn cluster_with_code() -> World {
     let mut world = World::cluster(setup(1, 3));
-    let promotion = Command::SetRole { node: world.id(1), role: Role::Admin };
-    spread(&mut world, 0, promotion);
     configure(&mut world, 0, "example.org", "token");
 
-    let begin =
-        DeviceCommand::Begin { name: name("phone"), role: DeviceRole::Operator, code: CODE };
+    let begin = DeviceCommand::Begin { name: name("phone"), role: DeviceRole::Admin, code: CODE };
     spread(&mut world, 0, Command::Device(begin));
     world
 }
@@ -166,7 +163,7 @@ fn revoke(world: &mut World, index: usize) {
 }
 
 fn demote(world: &mut World, by: usize, index: usize) {
-    let command = Command::SetRole { node: world.id(index), role: Role::Operator };
+    let command = Command::SetRole { node: world.id(index), role: Role::Worker };
     spread(world, by, command);
 }
 

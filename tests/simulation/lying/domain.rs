@@ -18,7 +18,7 @@ const LIFETIME: Duration = Duration::from_mins(6);
 const SPREAD: Duration = Duration::from_secs(2);
 
 #[test]
-fn operator_can_neither_read_nor_change_the_domain() {
+fn worker_can_neither_read_nor_change_the_domain() {
     let mut world = cluster_with_certificate();
     let admin = world.id(0);
 
@@ -132,9 +132,9 @@ fn absence_of_all_admins_is_reported_before_the_expiry() {
 #[test]
 fn former_admin_causes_a_new_key_and_a_problem_until_the_token_is_new() {
     let mut world = cluster_with_certificate();
-    let [founder, operator] = [0, 1].map(|index| world.id(index));
+    let [founder, worker] = [0, 1].map(|index| world.id(index));
     world.kill(0);
-    run(&mut world, 2, Command::SetRole { node: operator, role: Role::Admin });
+    run(&mut world, 2, Command::SetRole { node: worker, role: Role::Admin });
     assert!(world.run_until(TIMEOUT, |world| node(world, 1).domain_certificate().is_some()));
 
     run(&mut world, 2, Command::Revoke { node: founder });
@@ -178,11 +178,11 @@ fn lone_computer_brings_its_domain_into_a_cluster() {
     assert!(node(&world, 0).domain_access().is_some());
 }
 
-/// Returns the admins 0 and 2 and the operator 1, with a new certificate.
+/// Returns the admins 0 and 2 and the worker 1, with a new certificate.
 fn cluster_with_certificate() -> World {
     let mut world = World::cluster(setup(1, 3));
-    let operator = world.id(1);
-    run(&mut world, 0, Command::SetRole { node: operator, role: Role::Operator });
+    let worker = world.id(1);
+    run(&mut world, 0, Command::SetRole { node: worker, role: Role::Worker });
     configure(&mut world, 0, DOMAIN, TOKEN);
     succeed(&mut world);
     world

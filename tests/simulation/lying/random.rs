@@ -82,8 +82,8 @@ fn prepare(world: &mut World, seed: u64) -> Liar {
     let certificate = world.machine(LIAR).disk.profile.clone().unwrap().certificate;
     run(world, 0, Command::RemoveAgent { name: name("removed") });
     let liar = world.id(LIAR);
-    let roles = [Role::Observer, Role::Worker, Role::Operator, Role::Admin];
-    let standing = usize::try_from(seed % 6).unwrap();
+    let roles = [Role::Observer, Role::Worker, Role::Admin];
+    let standing = usize::try_from(seed % 5).unwrap();
     let role = roles.get(standing).copied();
     match role {
         Some(role) => run(world, 0, Command::SetRole { node: liar, role }),
@@ -118,11 +118,11 @@ impl Liar {
         let [(spec_key, spec), (intent_key, intent)] = pinned_program(&name("intruder"), victim);
         let tally_key = SharedKey::Tally(name("hits"), WriterId::starting_at(Stamp::oldest(admin)));
         let mut attempts = vec![
-            (spec_key, spec.clone(), Some(Role::Operator)),
-            (intent_key, intent, Some(Role::Operator)),
+            (spec_key, spec.clone(), Some(Role::Admin)),
+            (intent_key, intent, Some(Role::Admin)),
             (SharedKey::Assignment(name("intruder")), spec, None),
-            (SharedKey::Spec(name("steady")), SharedValue::Deleted, Some(Role::Operator)),
-            (SharedKey::Intent(name("steady")), SharedValue::Deleted, Some(Role::Operator)),
+            (SharedKey::Spec(name("steady")), SharedValue::Deleted, Some(Role::Admin)),
+            (SharedKey::Intent(name("steady")), SharedValue::Deleted, Some(Role::Admin)),
             (SharedKey::NodeName(admin), SharedValue::NodeName("liar".to_owned()), None),
             (tally_key, SharedValue::Tally(CounterEntry::default()), None),
             (SharedKey::Generation, SharedValue::Generation(7), Some(Role::Admin)),
@@ -192,7 +192,7 @@ fn check(
         let shared = node(world, index).shared();
         let is_held =
             |write: &&SharedWrite| shared.entry(&write.key) == Some((write.stamp, &write.value));
-        let may_run = index != VICTIM && liar.role >= Some(Role::Operator);
+        let may_run = index != VICTIM && liar.role == Some(Role::Admin);
         let found = if let Some(write) = forbidden.iter().find(is_held) {
             format!("holds {write:?}")
         } else if roles_at(world, index) != roles {

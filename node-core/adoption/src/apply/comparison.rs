@@ -27,6 +27,9 @@ pub(crate) async fn compare(
         agent.spec.check()?;
     }
 
+    let mut plan = plan.clone();
+    keep_secrets(handle, &mut plan).await?;
+    let plan = &plan;
     let mut contents = read_for(handle, plan).await?;
 
     // Reading the schedules needs the Raft group, so skip it for a plan that cannot own any.
@@ -77,6 +80,21 @@ pub(crate) async fn compare(
     }
 
     Ok((contents, comparison))
+}
+
+/// Has the plan supply the secrets from which its existing agents get variables.
+pub(crate) async fn keep_secrets(
+    handle: &NodeHandle,
+    plan: &mut ImportPlan,
+) -> Result<(), PlanError> {
+    for agent in &mut plan.agents {
+        let name = agent.spec.name.clone();
+        if let Some(stored) = handle.read(move |node| node.spec(&name).cloned()).await? {
+            agent.keep_secrets(&stored);
+        }
+    }
+
+    Ok(())
 }
 
 /// Returns an obstacle if a new stack would get empty folders on this computer, which cannot run it.

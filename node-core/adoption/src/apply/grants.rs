@@ -4,7 +4,7 @@
 //! data. Grants are made when a plan is applied on the stack's *home*, the computer that its paths
 //! refer to.
 //!
-//! Any operator can add a mount to a specification from another computer. That mount would not show
+//! Any admin can add a mount to a specification from another computer. That mount would not show
 //! up as a change in the next plan, so the user here would grant it without noticing. This module
 //! therefore lists such a grant as a change, and blocks the plan unless the user has asked for it.
 
@@ -106,7 +106,7 @@ pub(super) async fn review(
 
 /// Returns an obstacle if the path of a compose or environment file leads through a symbolic link
 /// in a stack's data. Such a link can point to any file on this computer, and applying the plan
-/// would store that file where all operators can read it.
+/// would store that file where all admins can read it.
 pub(super) async fn linked_file(node: &NodeHandle, planned: &ImportedAgent) -> Option<String> {
     let is_local = planned.spec.document()?.node.is_none_or(|origin| origin == node.id());
     if !is_local {

@@ -4,7 +4,7 @@
 //! command of an admin goes there, if the home is online and has agreed to be managed. Otherwise it
 //! runs here, and does what is possible without those files.
 //!
-//! Any operator can name any computer as the home. That must gain it nothing: an admin's edit would
+//! Any admin can name any computer as the home. That must gain it nothing: an admin's edit would
 //! make the home the owner of the whole specification, and would show it the stack's passwords.
 
 use covey_node::control::{ApiResult, Control, ErrorCode};
@@ -49,7 +49,7 @@ pub(super) async fn check_accepted(control: &Control, name: &Name) -> ApiResult<
     Err(ErrorCode::BadArguments { reason }.into())
 }
 
-/// Returns `true` if `computer` runs the programs of every operator, or has itself written both the
+/// Returns `true` if `computer` runs the programs of every admin, or has itself written both the
 /// specification and the text of the stack.
 fn accepts_stack(node: &Node, name: &Name, computer: NodeId) -> bool {
     let runs_any_program = node

@@ -70,8 +70,6 @@ pub struct PlanImport {
     pub prefix: Option<Name>,
     /// Profiles of services to include.
     pub profiles: Option<Vec<String>>,
-    /// Names of the variables that do not become secrets.
-    pub plain: Option<Vec<String>>,
     /// Class chosen for each mount, keyed by the mount's source.
     pub mounts: Option<BTreeMap<String, MountClass>>,
 }
@@ -146,8 +144,7 @@ fn identify_text(name: &Path, text: &str) -> FileIdentity {
 }
 
 pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<ImportPreview> {
-    let PlanImport { path, text, stack, files, variables, prefix, profiles, plain, mounts } =
-        request;
+    let PlanImport { path, text, stack, files, variables, prefix, profiles, mounts } = request;
     let files = files
         .unwrap_or_default()
         .into_iter()
@@ -157,7 +154,6 @@ pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<Im
         environment: variables.unwrap_or_default(),
         prefix,
         profiles: profiles.unwrap_or_default(),
-        plain: plain.unwrap_or_default(),
         name: stack,
         files,
         ..ImportOptions::default()

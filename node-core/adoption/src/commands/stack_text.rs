@@ -124,7 +124,7 @@ pub(super) async fn compare_versions(
 ) -> ApiResult<Vec<FileDiff>> {
     let old = StoredStack::read(control.node(), &request.name, Some(request.from)).await?;
     let new = StoredStack::read(control.node(), &request.name, request.to).await?;
-    Ok(old.sources.diff(&new.sources, &[old.spec, new.spec]))
+    Ok(old.sources.diff(&new.sources, &[&old.spec, &new.spec]))
 }
 
 pub(super) async fn compare_file(

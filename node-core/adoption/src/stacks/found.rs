@@ -37,7 +37,7 @@ pub(crate) struct FoundStacksQuery;
 
 impl PeerQuery for FoundStacksQuery {
     const NAME: &'static str = "found_stacks";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     // Long enough for two listings by a busy engine.
     const TIMEOUT: Duration = Duration::from_secs(8);
     type Response = Result<Vec<FoundStack>, String>;

@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use crate::EXTENSION;
 
 const TEXT: &str = "name: wiki
-services: { web: { image: 'wiki:1', environment: { DB_PASSWORD: '${DB}', TZ: '${TZ}' } } }
+services: { web: { image: 'wiki:1', environment: { DB_PASSWORD: '${DB}', TZ: '${TZ}' }, secrets: [key] } }
+secrets: { key: { environment: DB } }
 x-covey: { project: { stopped: true } }
 ";
 
@@ -37,13 +38,13 @@ async fn edit_and_its_file_go_to_the_home() {
 }
 
 #[tokio::test]
-async fn operator_cannot_have_an_admin_hand_its_stack_to_a_server() {
+async fn member_cannot_have_an_admin_hand_its_stack_to_a_server() {
     let site = Site::with(&[EXTENSION]);
-    let [desktop, server, operator] = Box::pin(start_cluster(&site)).await;
-    import(&site, &operator).await;
-    claim_home(&operator, &server).await;
+    let [desktop, server, laptop] = Box::pin(start_cluster(&site)).await;
+    import(&site, &laptop).await;
+    claim_home(&laptop, &server).await;
     for member in [&desktop, &server] {
-        await_stack(member, &operator, &server).await;
+        await_stack(member, &laptop, &server).await;
     }
 
     let edit = edit(&desktop).await;
@@ -58,29 +59,29 @@ async fn operator_cannot_have_an_admin_hand_its_stack_to_a_server() {
 #[tokio::test]
 async fn edit_does_not_go_to_a_home_that_may_not_read_the_text() {
     let site = Site::with(&[EXTENSION]);
-    let [desktop, _, operator] = Box::pin(start_cluster(&site)).await;
-    operator
+    let [desktop, _, laptop] = Box::pin(start_cluster(&site)).await;
+    laptop
         .call("node.allow_management", json!({ "on": true }))
         .await
         .unwrap();
     import(&site, &desktop).await;
     let only_desktop = json!({ "only": [desktop.node().id()] });
-    let sharing = json!({ "name": "wiki/web/DB_PASSWORD", "audience": only_desktop });
+    let sharing = json!({ "name": "wiki/web/_FILE_1", "audience": only_desktop });
     desktop.call("secret.share", sharing).await.unwrap();
-    claim_home(&operator, &operator).await;
-    await_stack(&desktop, &operator, &operator).await;
+    claim_home(&laptop, &laptop).await;
+    await_stack(&desktop, &laptop, &laptop).await;
 
-    // The operator cannot read the text, so a plan can only come from the desktop.
+    // The laptop cannot read the text, so a plan can only come from the desktop.
     let preview = desktop.call("stack.plan", edit(&desktop).await).await.unwrap();
 
     assert!(preview["plan"].is_object(), "{preview}");
 }
 
-/// Starts an admin, a managed server that runs only its own programs, and an operator.
+/// Starts an admin, a managed server that runs only its own programs, and a further admin.
 async fn start_cluster(site: &Site) -> [Control; 3] {
     let desktop = site.start("desktop").await;
     let server = site.start("server").await;
-    let operator = site.start("operator").await;
+    let laptop = site.start("laptop").await;
     server
         .call("node.programs", json!({ "programs": "own" }))
         .await
@@ -91,8 +92,8 @@ async fn start_cluster(site: &Site) -> [Control; 3] {
         .unwrap();
 
     join(&server, &desktop, "admin").await;
-    join(&operator, &desktop, "operator").await;
-    [desktop, server, operator]
+    join(&laptop, &desktop, "admin").await;
+    [desktop, server, laptop]
 }
 
 /// Imports the stack on `computer`, and returns the path of its `.env`.

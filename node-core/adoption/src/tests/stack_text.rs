@@ -61,8 +61,5 @@ pub(super) async fn stack_text(person: &Person<'_>) {
     assert_eq!(person.run("stack.text", wiki.clone()).await, stored);
 
     person.run("agent.remove", wiki).await;
-    person
-        .run("secret.remove", json!({ "name": "wiki/web/DB_PASSWORD" }))
-        .await;
     person.await_no_row("agent.list", "id", "wiki").await;
 }

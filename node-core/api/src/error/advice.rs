@@ -168,7 +168,7 @@ pub(super) fn workflow(reason: &WorkflowError) -> &'static str {
         WorkflowError::Full { .. } | WorkflowError::OwnerFull { .. } => {
             "Wait until a workflow ends."
         }
-        WorkflowError::NotStarter { .. } => "Use a computer that has the role operator.",
+        WorkflowError::NotStarter { .. } => "Use a computer that has the role admin.",
     }
 }
 
@@ -188,7 +188,7 @@ pub(super) fn coordination(reason: &CoordinationError) -> &'static str {
         CoordinationError::NestedFence => "Remove one of the fences.",
         CoordinationError::Fenced { .. } => "Stop the protected work, and acquire the lock again.",
         CoordinationError::NotHolder { .. } => {
-            "Wait for the holder, or revoke the lease as an operator."
+            "Wait for the holder, or revoke the lease as an admin."
         }
         CoordinationError::VersionConflict { .. } => "Read the variable again, then retry.",
         CoordinationError::LeaseDuration { .. }
@@ -254,7 +254,7 @@ pub(super) fn task(reason: &TaskError) -> &'static str {
         TaskError::UnknownTask { .. } => "Check the list of tasks.",
         TaskError::Evicted { .. } => "Read results earlier, or store them elsewhere.",
         TaskError::NotSubmitter { .. } => {
-            "Cancel it in that session, or on a computer with the role operator."
+            "Cancel it in that session, or on a computer with the role admin."
         }
         TaskError::NotByAuction { .. } => "Choose the strategy `auction` for the queue first.",
         TaskError::PaysByAuction { .. } => "Wait until these tasks end, or cancel them.",

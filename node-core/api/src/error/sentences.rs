@@ -509,7 +509,6 @@ pub(super) fn role_name(role: Role) -> &'static str {
     match role {
         Role::Observer => "observer",
         Role::Worker => "worker",
-        Role::Operator => "operator",
         Role::Admin => "admin",
     }
 }

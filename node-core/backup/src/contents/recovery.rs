@@ -64,7 +64,7 @@ pub(crate) fn describe(manifest: &ClusterManifest) -> Vec<String> {
     for secret in manifest
         .secrets
         .iter()
-        .filter(|secret| secret.audience != Audience::Operators)
+        .filter(|secret| secret.audience != Audience::Admins)
     {
         lines.push(format!(
             "Only some computers could read the secret {}. This computer becomes one of them; add \

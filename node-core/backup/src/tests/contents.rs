@@ -59,13 +59,13 @@ async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
 }
 
 #[tokio::test]
-async fn secret_that_no_admin_may_read_makes_the_backup_partial() {
+async fn secret_that_the_writer_may_not_read_makes_the_backup_partial() {
     let (site, admin) = lone_node().await;
-    let operator = site.start("heron").await;
-    join(&operator, &admin, "operator").await;
+    let member = site.start("heron").await;
+    join(&member, &admin, "admin").await;
     wait_for_quorum(&admin).await;
     let private = json!({ "name": "DIARY", "value": "dear", "audience": { "only": [] } });
-    run(&operator, "secret.set", private).await;
+    run(&member, "secret.set", private).await;
     await_value(&admin, "secret.list", "/0/name", json!("DIARY")).await;
 
     back_up(&site, &admin).await;

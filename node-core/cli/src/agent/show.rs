@@ -75,7 +75,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
     out.result(&reply, || {
         let mut parts = vec![
             agent_table(&agents, &names, clock::wall()),
-            specification_text(&first.runtime, &addresses),
+            specification_text(first, &addresses),
         ];
         for agent in &agents {
             parts.extend(
@@ -172,8 +172,10 @@ async fn mounts_of(client: &Client, out: &Out, agent: &AgentView) -> Option<Vec<
 
 /// Lists what the agent runs and its addresses, one per line. The values of variables may be
 /// passwords, so only `--json` shows them.
-fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
+fn specification_text(agent: &AgentView, addresses: &[String]) -> String {
+    let runtime = &agent.runtime;
     let mut fields = match runtime {
+        Runtime::Program(_) if agent.redacted => Vec::new(),
         Runtime::Builtin { agent } => {
             vec![("builtin", to_json(agent).as_str().unwrap_or_default().to_owned())]
         }
@@ -200,6 +202,10 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
         }
     };
 
+    if agent.redacted {
+        let text = "only computers that may run it see its command and variables";
+        fields.push(("private", text.to_owned()));
+    }
     if let Some(confinement) = runtime.confinement() {
         fields.push(("confined", "yes".to_owned()));
         fields.push(("may read", shell_join(&confinement.read)));

@@ -75,12 +75,12 @@ pub(crate) enum DeviceVerb {
 /// Role of a device.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum DeviceRoleChoice {
-    /// See the cluster, and read the agents' logs
+    /// See the cluster, but no logs, commands or variables
     Observer,
     /// Also answer questions, dismiss problems, and stop and start agents that exist
     Responder,
-    /// Also run any program, with all of your rights on the computer that serves the panel
-    Operator,
+    /// Do everything that you can do on the computer that serves the panel
+    Admin,
 }
 
 impl From<DeviceRoleChoice> for DeviceRole {
@@ -88,7 +88,7 @@ impl From<DeviceRoleChoice> for DeviceRole {
         match choice {
             DeviceRoleChoice::Observer => Self::Observer,
             DeviceRoleChoice::Responder => Self::Responder,
-            DeviceRoleChoice::Operator => Self::Operator,
+            DeviceRoleChoice::Admin => Self::Admin,
         }
     }
 }

@@ -24,7 +24,7 @@ pub(crate) struct ImportArgs {
     /// cluster
     #[arg(
         long,
-        conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "plain", "on"]
+        conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "on"]
     )]
     pub(crate) running: bool,
     #[command(flatten)]
@@ -39,9 +39,6 @@ pub(crate) struct ImportArgs {
     /// Also start the services of this Compose profile
     #[arg(long, value_name = "PROFILE")]
     pub(crate) with_profile: Vec<String>,
-    /// Don't store this variable as a secret. Every computer in the cluster can then read it
-    #[arg(long, value_name = "VARIABLE")]
-    pub(crate) plain: Vec<String>,
     /// Choose how a folder or volume is protected: `data` (snapshots and failover), `stays_here` or
     /// `network_share`
     #[arg(long, value_name = "MOUNT=CLASS", value_parser = super::mount::parse_choice)]

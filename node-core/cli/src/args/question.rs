@@ -46,7 +46,7 @@ pub(crate) struct QuestionArgs {
     /// Person who may answer, by name or by computer. Default: anyone
     #[arg(long, value_name = "NODE")]
     pub(crate) to: Option<String>,
-    /// Lowest role that may answer. Default: operator, or worker with `--to`
+    /// Lowest role that may answer. Default: admin, or worker with `--to`
     #[arg(long, value_parser = choice::<Role>(ROLES))]
     pub(crate) role: Option<Role>,
     /// Make retries safe: asking again with this key returns the first answer

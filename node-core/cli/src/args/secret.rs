@@ -12,13 +12,13 @@ pub(crate) enum SecretVerb {
         /// Name of the secret, and of the environment variable
         name: SecretName,
         /// Computers that may read the secret besides its owner. Default: unchanged, or all
-        /// operators and admins for a new secret
+        /// admins for a new secret
         #[arg(long = "for", value_name = "NODE", value_delimiter = ',')]
         readers: Vec<String>,
     },
     /// Choose the computers that may read a secret
     #[command(after_help = "Examples:\n  covey secret share API_TOKEN --for desktop,pi\n  \
-        covey secret share API_TOKEN --operators")]
+        covey secret share API_TOKEN --admins")]
     Share {
         /// Name of the secret
         name: SecretName,
@@ -27,12 +27,12 @@ pub(crate) enum SecretVerb {
             long = "for",
             value_name = "NODE",
             value_delimiter = ',',
-            required_unless_present = "operators"
+            required_unless_present = "admins"
         )]
         readers: Vec<String>,
-        /// Let all operators and admins read the secret, including those that join later
+        /// Let all admins read the secret, including those that join later
         #[arg(long, conflicts_with = "readers")]
-        operators: bool,
+        admins: bool,
     },
     /// Go back to a secret's previous value
     Revert {

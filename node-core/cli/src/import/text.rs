@@ -241,17 +241,7 @@ pub(crate) fn access_text(access: &ImportAccess) -> String {
         }
         ImportAccess::Privilege { name } => name.clone(),
         ImportAccess::Secret { name } => format!("the secret {name}"),
-        ImportAccess::Variable { name, source, is_secret } => {
-            let storage = if *is_secret {
-                "as a secret"
-            } else {
-                "which every computer in the cluster can read"
-            };
-            match source {
-                Some(source) => format!("{name} from {source}, {storage}"),
-                None => format!("{name}, {storage}"),
-            }
-        }
+        ImportAccess::Variable { name } => format!("the variable {name} of your shell"),
     }
 }
 

@@ -46,15 +46,14 @@ async fn print_report(client: &Client, out: &Out, node: NodeId) -> CliResult<()>
 }
 
 fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
-    let ExposureView { held, passwords, schedules, uninformed } = view;
+    let ExposureView { held, schedules, uninformed } = view;
     let members = |nodes: &[NodeId]| list(nodes.iter().map(|node| names.of(*node)));
 
     let mut lines = vec![
         format!("secrets              {}", list(&held.secrets)),
         format!("data and state       {}", copy_list(&held.data)),
         format!("logs                 {}", copy_list(&held.logs)),
-        format!("plain variables of   {}", list(&held.variables)),
-        format!("plain passwords in   {}", list(passwords)),
+        format!("variables of         {}", list(&held.variables)),
         format!("agents it started    {}", list(&held.agents)),
         format!("schedules it added   {}", list(schedules)),
         format!("members it admitted  {}", members(&held.admitted)),

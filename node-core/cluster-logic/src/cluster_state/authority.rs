@@ -47,38 +47,38 @@ impl Proposal {
     /// Returns the lowest role that may submit the proposal in a cluster of `member_count` members.
     fn required_role(&self, member_count: usize) -> Role {
         match self {
-            Self::Coordination(command) if command.is_forced() => Role::Operator,
+            Self::Coordination(command) if command.is_forced() => Role::Admin,
             Self::Coordination(_) => Role::Worker,
 
-            Self::Tasks(TaskCommand::SetStrategy { .. } | TaskCommand::Cancel(_)) => Role::Operator,
-            Self::Tasks(TaskCommand::MergeOverlay(tasks)) if tasks.cancels() => Role::Operator,
+            Self::Tasks(TaskCommand::SetStrategy { .. } | TaskCommand::Cancel(_)) => Role::Admin,
+            Self::Tasks(TaskCommand::MergeOverlay(tasks)) if tasks.cancels() => Role::Admin,
             // An overlay reports on the tasks of all members. A mere worker may do that only as the
             // survivor of a two-node cluster.
             Self::Tasks(TaskCommand::MergeOverlay(_))
             | Self::Schedules(ScheduleCommand::MergeOverlay { .. })
                 if member_count > 2 =>
             {
-                Role::Operator
+                Role::Admin
             }
             // A job can run any program, so it needs the same role as starting an agent.
             Self::Tasks(TaskCommand::Submit(tasks))
                 if tasks.iter().any(|task| task.queue.is_job()) =>
             {
-                Role::Operator
+                Role::Admin
             }
             Self::Tasks(_) => Role::Worker,
 
             Self::Quota(_) | Self::Names(_) => Role::Worker,
-            Self::Settings(_) | Self::ResetRate(_) => Role::Operator,
+            Self::Settings(_) | Self::ResetRate(_) => Role::Admin,
             Self::Market(command) => command.required_role(),
 
-            Self::Sessions(command) if command.is_forced() => Role::Operator,
+            Self::Sessions(command) if command.is_forced() => Role::Admin,
             Self::Sessions(_) => Role::Worker,
 
             Self::Schedules(command) if command.is_planned() => Role::Worker,
             // A worker may enter the runs of its overlay, unless that also adds a schedule.
             Self::Schedules(ScheduleCommand::MergeOverlay { added: None, .. }) => Role::Worker,
-            Self::Schedules(_) => Role::Operator,
+            Self::Schedules(_) => Role::Admin,
 
             // An answer states the role of the person who gave it, and the node must really have
             // that role. It must be at least a worker, because observers may not change anything.
@@ -89,7 +89,7 @@ impl Proposal {
                 Role::Worker
             }
             Self::Workflows(WorkflowCommand::Withdraw { .. }) => Role::Worker,
-            Self::Workflows(_) => Role::Operator,
+            Self::Workflows(_) => Role::Admin,
         }
     }
 

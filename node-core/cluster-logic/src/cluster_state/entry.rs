@@ -40,6 +40,10 @@ pub struct ProposalEntry {
     pub clock: u64,
     /// Proposed change.
     pub proposal: Proposal,
+    /// Jobs whose end the proposal reports, and whose output no workflow passes on. An observer
+    /// gets the entry without that output. Applying the entry does not read this.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_outputs: Vec<u64>,
 }
 
 /// Proposed change, by service.
@@ -182,7 +186,8 @@ impl ProposalEntry {
     /// has no protection against duplicates, and its Raft clock is zero until the leader sets it.
     #[must_use]
     pub fn new(actor: NodeId, at: Wall, proposal: impl Into<Proposal>) -> Self {
-        Self { actor, agent: None, at, id: None, key: None, clock: 0, proposal: proposal.into() }
+        let (proposal, private_outputs) = (proposal.into(), Vec::new());
+        Self { actor, agent: None, at, id: None, key: None, clock: 0, proposal, private_outputs }
     }
 
     /// Sets the Raft clock; called when the leader accepts the proposal.

@@ -102,14 +102,14 @@ pub enum CoordinationCommand {
         /// Command to apply; another `Fenced` is rejected.
         command: Box<Self>,
     },
-    /// Revokes a lease on behalf of an operator, who need not be the holder. The token identifies
+    /// Revokes a lease on behalf of an admin, who need not be the holder. The token identifies
     /// the lease, so a newer holder is unaffected.
     Revoke { lock: LockKey, token: u64 },
-    /// Breaks a round of a barrier for all parties on behalf of an operator.
+    /// Breaks a round of a barrier for all parties on behalf of an admin.
     Break {
         barrier: Name,
         round: u64,
-        /// Operator.
+        /// Admin.
         by: LeaseHolder,
     },
     /// Removes a counter, which then reads as zero.
@@ -199,7 +199,7 @@ impl CoordinationCommand {
         }
     }
 
-    /// Returns `true` for operator commands that override other users.
+    /// Returns `true` for admin commands that override other users.
     #[must_use]
     pub fn is_forced(&self) -> bool {
         match self {

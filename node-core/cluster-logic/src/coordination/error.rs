@@ -23,7 +23,7 @@ pub enum CoordinationError {
     /// The lease has expired or was released: the former holder must stop acting on it.
     #[error("the fencing token {token} of {lock} is no longer valid")]
     Fenced { lock: LockKey, token: u64 },
-    /// Only the holder may renew or release the lease; an operator may revoke it.
+    /// Only the holder may renew or release the lease; an admin may revoke it.
     #[error("{lock} is held by {holder}, and only the holder can renew or release it")]
     NotHolder { lock: LockKey, holder: LeaseHolder },
     /// The queue is full.

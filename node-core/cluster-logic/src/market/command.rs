@@ -49,7 +49,7 @@ impl MarketCommand {
             Self::Close { .. }
             | Self::Reservation(
                 ReservationCommand::Reserve(_) | ReservationCommand::Cancel { .. },
-            ) => Role::Operator,
+            ) => Role::Admin,
             Self::Ledger(_) | Self::Auction(_) | Self::Reservation(_) | Self::Allowance(_) => {
                 Role::Worker
             }

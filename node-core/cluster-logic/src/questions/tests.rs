@@ -121,7 +121,7 @@ fn only_addressed_people_answer_and_only_in_the_requested_form() {
     let options = ["red", "blue"].map(ToOwned::to_owned).to_vec();
     let question = log.ask(QuestionPlan {
         form: AnswerForm::Choice { options },
-        role: Role::Operator,
+        role: Role::Admin,
         node: Some(ATTIC),
         default: None,
         ..plan()
@@ -266,7 +266,7 @@ fn plan() -> QuestionPlan {
         text: "Deploy 2.4?".to_owned(),
         form: AnswerForm::Approval,
         agent: Name::new("deployer").ok(),
-        role: Role::Operator,
+        role: Role::Admin,
         node: None,
         timeout_ms: 1_000,
         default: Some("false".to_owned()),

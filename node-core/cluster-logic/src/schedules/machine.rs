@@ -374,4 +374,11 @@ impl Schedules {
             }
         }
     }
+
+    /// Redacts the jobs of all schedules.
+    pub(crate) fn redact(&mut self) {
+        for schedule in self.schedules.values_mut() {
+            schedule.plan.task.redact(crate::tasks::filler);
+        }
+    }
 }

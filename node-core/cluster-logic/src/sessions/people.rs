@@ -204,9 +204,9 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         text: title.to_owned(),
         form: form_of(&request),
         agent: session.plan.requester.clone(),
-        // A question for a specific node needs only the worker role there. Otherwise, any operator
+        // A question for a specific node needs only the worker role there. Otherwise, any admin
         // may answer it.
-        role: if node.is_some() { Role::Worker } else { Role::Operator },
+        role: if node.is_some() { Role::Worker } else { Role::Admin },
         node,
         timeout_ms: remaining_ms.max(QuestionPlan::TIMEOUT_RANGE_MS.0),
         default: None,

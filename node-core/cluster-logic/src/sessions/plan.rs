@@ -63,7 +63,7 @@ pub enum ParticipantKind {
     Model { model: String },
     /// Person, who gets a question in each round.
     Person {
-        /// Node of the person; `None`: any operator.
+        /// Node of the person; `None`: any admin.
         node: Option<NodeId>,
         /// Name of that person at the start, for the texts that the session stores.
         #[serde(default)]

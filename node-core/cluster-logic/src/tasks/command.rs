@@ -255,7 +255,7 @@ pub enum TaskError {
     /// The result was evicted: each queue retains only its latest results.
     #[error("task {task} has ended, and its result is no longer stored")]
     Evicted { task: u64 },
-    /// Another session submitted the task: only that session or an operator may cancel the task.
+    /// Another session submitted the task: only that session or an admin may cancel the task.
     #[error("task {task} belongs to another session")]
     NotSubmitter { task: u64 },
     /// Only queues with the auction strategy accept paid tasks.

@@ -21,7 +21,7 @@ use super::{Queue, QueueError, queue::checked_words};
 /// Queue of jobs, defined by their class and by the constraints on their node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct JobQueue {
-    class: JobClass,
+    pub(super) class: JobClass,
     submitter: NodePrefix,
     /// Requested node; `None` permits any node.
     node: Option<NodePrefix>,

@@ -27,7 +27,7 @@ pub struct OverlayTasks {
 }
 
 impl OverlayTasks {
-    /// Returns `true` if a task was cancelled. Merging such a task requires the operator role.
+    /// Returns `true` if a task was cancelled. Merging such a task requires the admin role.
     #[must_use]
     pub fn cancels(&self) -> bool {
         self.tasks

@@ -46,7 +46,7 @@ pub enum WorkflowError {
         /// Maximum number of running workflows.
         capacity: usize,
     },
-    /// Another node started the workflow: an operator may cancel it.
+    /// Another node started the workflow: an admin may cancel it.
     #[error("another computer started the workflow {name}")]
     NotStarter { name: Name },
     /// This node has too many workflows running: wait until some end.

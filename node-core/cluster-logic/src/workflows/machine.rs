@@ -204,6 +204,20 @@ impl Workflows {
             self.workflows.remove(&name);
         }
     }
+
+    /// Returns `true` if a workflow waits for `task`, and a later step or an undo reads its result.
+    pub(crate) fn passes_on(&self, task: u64) -> bool {
+        let workflow = self.open.get(&task).and_then(|name| self.workflows.get(name));
+        let mut steps = workflow.into_iter().flat_map(|workflow| workflow.steps.values());
+        steps.any(|run| run.is_used && run.parts.iter().any(|part| part.task == Some(task)))
+    }
+
+    /// Redacts the plans of all workflows.
+    pub(crate) fn redact(&mut self) {
+        self.workflows
+            .values_mut()
+            .for_each(|workflow| workflow.plan.redact());
+    }
 }
 
 /// Returns the event that reports the end of a workflow.

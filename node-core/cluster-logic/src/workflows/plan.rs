@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     StepRun, WorkflowError,
-    reference::{ITEM, find, find_in_payload, is_name_char, root_name},
+    reference::{ITEM, filler_with_references, find, find_in_payload, is_name_char, root_name},
 };
 use crate::tasks::{JobTerms, NewTask, Tasks};
 
@@ -100,6 +100,15 @@ impl WorkflowPlan {
         }
 
         templates
+    }
+
+    /// Redacts the jobs of all steps, except for their references.
+    pub(crate) fn redact(&mut self) {
+        for step in self.steps.values_mut() {
+            for task in std::iter::once(&mut step.task).chain(&mut step.undo) {
+                task.redact(filler_with_references);
+            }
+        }
     }
 
     /// Checks the plan, and returns the initial state of each step.

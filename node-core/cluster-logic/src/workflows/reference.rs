@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use covey_types::job::JobSpec;
 
 use super::value::ExactValue;
-use crate::tasks::{JobTerms, TaskPayload};
+use crate::tasks::{JobTerms, TaskPayload, filler};
 
 /// Name of the current element in a step that runs for each element of a list.
 pub const ITEM: &str = "item";
@@ -76,6 +76,21 @@ pub(super) fn find(text: &str) -> Vec<String> {
     });
 
     references
+}
+
+/// Returns a text that has the size and the references of `text`, and nothing else of it.
+pub(super) fn filler_with_references(text: &str) -> String {
+    let mut masked = String::new();
+    let mut rest = text;
+    for reference in find(text) {
+        let written = format!("${{{reference}}}");
+        if let Some((before, after)) = rest.split_once(&written) {
+            masked.extend([filler(before), written]);
+            rest = after;
+        }
+    }
+
+    masked + &filler(rest)
 }
 
 /// Returns the references in a call's parameters, or in a job's specification.

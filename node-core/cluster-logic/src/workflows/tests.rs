@@ -48,6 +48,29 @@ fn results_and_files_reach_the_steps_that_need_them() {
 }
 
 #[test]
+fn observer_gets_only_the_references_and_the_output_that_they_name() {
+    let mut log =
+        Log::start(vec![("list", step("ls hunter2")), ("use", step("x hunter2 ${list.stdout}"))]);
+    log.complete_task(
+        1,
+        &json!({ "exit": { "code": 0 }, "stdout": "passed", "stderr": "hunter2" }),
+    );
+    let running = format!("{:?}", log.redacted());
+    let end = AttemptEnd::Done {
+        value: TaskValue::of_job(r#"{"exit":{"code":0},"stdout":"hunter2"}"#),
+        took_us: 1,
+    };
+    let settle = TaskCommand::Settle(vec![Settlement { task: 2, attempt: 1, agent: name(), end }]);
+    let mut entry = ProposalEntry::new(OWNER, Wall(7), settle);
+
+    entry.private_outputs = log.state.private_outputs(&entry.proposal);
+    entry.redact();
+
+    assert!(running.contains("${list.stdout}") && running.contains("passed"), "{running}");
+    assert!(!format!("{running}{entry:?}").contains("hunter2"), "{running}{entry:?}");
+}
+
+#[test]
 fn failure_undoes_the_effects_in_reverse_unless_a_step_handles_it() {
     let undo = |text| Some(job(text));
     let mut log = Log::start(vec![
@@ -225,9 +248,26 @@ impl Log {
         log
     }
 
+    /// Applies a command, and checks that its redacted form has the same effect on an observer.
     fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
-        let entry = ProposalEntry::new(OWNER, Wall(7), command);
-        self.state.apply_checked(ProposalEntry { clock: self.clock, ..entry })
+        let mut entry = ProposalEntry::new(OWNER, Wall(7), command);
+        entry.clock = self.clock;
+        entry.private_outputs = self.state.private_outputs(&entry.proposal);
+        let (mut observer, mut redacted_entry) = (self.redacted(), entry.clone());
+        redacted_entry.redact();
+
+        let result = self.state.apply_checked(entry);
+
+        assert_eq!(observer.apply(redacted_entry), result);
+        observer.redact();
+        assert!(observer == self.redacted(), "the observer has diverged");
+        result
+    }
+
+    fn redacted(&self) -> ClusterState {
+        let mut state = self.state.clone();
+        state.redact();
+        state
     }
 
     fn assign(&mut self, task: u64) {

@@ -322,6 +322,7 @@ fn profile() -> Profile {
         founded: Wall(5),
         whereabouts: covey_node_logic::records::Whereabouts::default(),
         managed: false,
+        log_received: 0,
     }
 }
 

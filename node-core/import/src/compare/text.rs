@@ -16,7 +16,7 @@ use covey_types::agent::{
 };
 use serde_json::{Map, Value};
 
-use super::{ClusterContents, ImportAction, ImportStep, change};
+use super::{ClusterContents, ImportAction, ImportStep, change, mask_variables};
 use crate::{
     ComputerFacts,
     files::DiskAccess,
@@ -47,6 +47,7 @@ impl ClusterContents {
             return Vec::new();
         };
         self.unpin(&mut original);
+        original.keep_secrets(spec);
         if let Runtime::Project(stored) = &spec.runtime {
             original.keep_adopted_volumes(stored);
             original.classify_mounts(Some(stored), &ComputerFacts::default());
@@ -55,6 +56,8 @@ impl ClusterContents {
         let mut changes = difference::between(&self.complete(&original.spec), spec);
         changes
             .retain(|change| !AUTOMATIC_FIELDS.iter().any(|field| change.field.starts_with(field)));
+
+        mask_variables(&mut changes);
 
         for secret in &original.secrets {
             if let Some(Some(stored)) = self.secrets.get(&secret.name)
@@ -78,6 +81,7 @@ impl ClusterContents {
         };
         self.unpin(&mut original);
         let Some(current) = self.agent(name) else { return };
+        original.keep_secrets(&current.spec);
 
         // A secret that the edit has not touched keeps the value that the cluster has.
         for secret in &mut edited.secrets {

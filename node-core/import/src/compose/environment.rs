@@ -1,9 +1,6 @@
 //! Environment variables, secrets and configuration files of services.
 //!
-//! Every member of the cluster can read a specification. Variables that look like credentials, or
-//! whose values come from outside the compose file, therefore become secrets. The names of these
-//! secrets begin with the *scope* `agent/service`. Services that get a variable from the same
-//! source share one secret, which has the scope of the first of them.
+//! The names of the secrets that hold files begin with the *scope* `agent/service`.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -12,13 +9,13 @@ use covey_types::{Name, agent::ProjectService, secret::SecretName};
 use super::{
     configs::FileEntry,
     merge::normalize,
-    service::{ProjectParts, ServiceReader},
+    service::ServiceReader,
     values::{is_true, text},
 };
 use crate::{
-    access::{self, MAX_VARIABLES, VariableOrigins},
+    access,
     files::FileRole,
-    plan::{ImportNeed, ImportNoteKind, ImportedSecret, agent_name},
+    plan::{ImportNeed, ImportNoteKind, agent_name},
     yaml::Yaml,
 };
 
@@ -33,7 +30,7 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
-        let sources = self.read_variables(name, &mut service.env, value)?;
+        self.read_variables(name, &mut service.env, value)?;
 
         let own_name = Name::new(name).or_else(|_| agent_name(None, name))?;
         let scope = format!("{}/{own_name}", self.agent);
@@ -44,42 +41,20 @@ impl ServiceReader<'_> {
             self.add_file(name, &scope, service, &FileEntry::read("configs", entry)?)?;
         }
 
-        // Move the sensitive variables out of the specification.
-        let plain = &self.source.options.plain;
-        let origins = VariableOrigins { references: self.variables, sources, plain };
-        let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins)?;
-        self.parts.variables.extend(variables);
-        for secret in secrets {
-            let source = origins.sources.get(secret.name.variable());
-            service.secrets.push(self.parts.add_variable_secret(secret, source));
-        }
-
-        if self.parts.secrets.len() > MAX_VARIABLES {
-            return Err(format!(
-                "the variables of the stack need more than {MAX_VARIABLES} secrets"
-            ));
-        }
-
-        Ok(())
+        access::check_count(&scope, &service.env)
     }
 
     /// Reads `env_file` and then `environment` into `env`, so that the latter takes precedence.
-    ///
-    /// Returns the variables whose values come from outside the compose file, each mapped to its
-    /// source: the path of an environment file, or `$NAME`.
     fn read_variables(
         &mut self,
         name: &str,
         env: &mut BTreeMap<String, String>,
         value: &Yaml,
-    ) -> Result<BTreeMap<String, String>, String> {
-        let mut sources = BTreeMap::new();
+    ) -> Result<(), String> {
         for file in value.items_of("env_file") {
             let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
-            for (variable, value) in self.read_env_file(&path, file, env)? {
-                sources.insert(variable.clone(), path.display().to_string());
-                env.insert(variable, value);
-            }
+            let variables = self.read_env_file(&path, file, env)?;
+            env.extend(variables);
         }
 
         let entries = normalize("environment", value.get("environment").unwrap_or(&Yaml::Null));
@@ -88,14 +63,10 @@ impl ServiceReader<'_> {
         }
 
         for (variable, value) in entries.pairs() {
-            // This entry overrides any value from an environment file.
-            sources.remove(variable);
-
             // An entry without a value takes the value from the importing environment.
             if let Some(text) = value.text() {
                 env.insert(variable.clone(), text.to_owned());
             } else if let Some(text) = self.variables.get(variable) {
-                sources.insert(variable.clone(), format!("${variable}"));
                 env.insert(variable.clone(), text.to_owned());
             } else {
                 env.remove(variable);
@@ -106,7 +77,7 @@ impl ServiceReader<'_> {
             }
         }
 
-        Ok(sources)
+        Ok(())
     }
 
     /// Returns the variables of the file at `path`, which is an `entry` of `env_file`. The file may
@@ -174,31 +145,6 @@ impl ServiceReader<'_> {
         }
 
         Ok(())
-    }
-}
-
-impl ProjectParts {
-    /// Adds the secret of a variable, and returns the name under which the service gets it. That is
-    /// the name of an earlier secret, if another service has the same value from the same `source`.
-    fn add_variable_secret(
-        &mut self,
-        secret: ImportedSecret,
-        source: Option<&String>,
-    ) -> SecretName {
-        if let Some(source) = source {
-            let key = (source.clone(), secret.name.variable().to_owned());
-            let earlier = self.secrets_by_source.entry(key).or_default();
-
-            // A line may refer to the variables of other files, and so differ between services.
-            if let Some(same) = earlier.iter().find(|other| other.value == secret.value) {
-                return same.name.clone();
-            }
-            earlier.push(secret.clone());
-        }
-
-        let name = secret.name.clone();
-        self.secrets.push(secret);
-        name
     }
 }
 

@@ -20,7 +20,7 @@ use super::{
     values::{is_true, milliseconds, named_texts, non_empty_text, quoted, text, texts, words},
 };
 use crate::{
-    plan::{ImportAccess, ImportNeed, ImportNoteKind, ImportNotes, ImportedSecret},
+    plan::{ImportNeed, ImportNoteKind, ImportNotes, ImportedSecret},
     source::{ImportSource, needs_folder},
     variables::Variables,
     yaml::Yaml,
@@ -49,11 +49,7 @@ pub(super) struct ProjectParts {
     pub(super) project: Project,
     pub(super) ports: Vec<Port>,
     pub(super) placement: Placement,
-    /// Variables whose values come from outside the file, or look like credentials.
-    pub(super) variables: Vec<ImportAccess>,
     pub(super) secrets: Vec<ImportedSecret>,
-    /// Secrets that later services may share, by their source, such as an `env_file`, and variable.
-    pub(super) secrets_by_source: BTreeMap<(String, String), Vec<ImportedSecret>>,
     /// Compose keys that were carried over into the specification.
     pub(super) taken_over: BTreeSet<String>,
     /// Maps each key under the top-level `volumes` to the volume name or path that it became.

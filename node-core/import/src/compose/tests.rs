@@ -157,7 +157,7 @@ fn ninety_services_share_the_secrets_of_their_environment_file() {
     let plan = plan_file(&file, &ImportOptions::default()).unwrap();
 
     let spec = &plan.agents[0].spec;
-    assert_eq!((spec.secrets.len(), spec.ports.len()), (90 + 90 * 5, 90));
+    assert_eq!((spec.secrets.len(), spec.ports.len()), (0, 90));
     assert_eq!(spec.limits.start_ms, 9 * 60_000);
     let last = as_config(&plan, &spec.compose_project().unwrap().services["app89"]);
     assert_eq!(last["environment"]["SETTING_7"], "value7");

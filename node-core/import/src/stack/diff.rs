@@ -1,7 +1,7 @@
-//! Line-by-line diffs between two versions of a stack's files, with passwords masked.
+//! Line-by-line diffs between two versions of a stack's files.
 //!
-//! Lines are compared by their real text, but shown with a mask. The user thus sees that a password
-//! changes, without seeing its old or new value.
+//! The values in environment files are compared by their real text, but shown with a mask. The user
+//! thus sees that a password changes, without seeing its old or new value.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -9,20 +9,22 @@ use std::{
     path::PathBuf,
 };
 
+use covey_types::agent::AgentSpec;
 use serde::{Deserialize, Serialize};
 use similar::{Algorithm, ChangeTag};
 use ts_rs::TS;
 
-use super::{StackSources, sources::is_public};
+use super::{
+    StackSources,
+    sources::{is_public, public_text},
+};
 use crate::{
-    credential::is_credential,
     files::{FileRole, SourceFile},
+    plan::MASK,
 };
 
 /// Number of unchanged lines around a change, as in `diff -u`.
 const CONTEXT_LINES: usize = 3;
-/// Text in place of a value that is not shown.
-const MASK: &str = "••••••";
 
 /// Changed lines of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -72,11 +74,11 @@ struct Line {
 impl StackSources {
     /// Returns a diff for each file that differs in `new`, compose files first.
     ///
-    /// `public` holds the stack's specifications, which every member can read. A variable's value
-    /// is masked unless it is visible there anyway.
+    /// The value of a variable is masked unless every member can read it in one of `specs`, as with
+    /// the tag of an image.
     #[must_use]
-    pub fn diff(&self, new: &Self, public: &impl Serialize) -> Vec<FileDiff> {
-        let public_text = serde_json::to_string(public).unwrap_or_default();
+    pub fn diff(&self, new: &Self, specs: &[&AgentSpec]) -> Vec<FileDiff> {
+        let public_text = public_text(specs);
         let old_files = self.merged_files();
         let new_files = new.merged_files();
 
@@ -117,16 +119,15 @@ impl StackSources {
         let Some(text) = &file.text else { return Vec::new() };
 
         match file.kind {
-            FileRole::Compose => compose_lines(text),
+            FileRole::Compose => text
+                .lines()
+                .map(|line| Line { actual: line.to_owned(), shown: line.to_owned() })
+                .collect(),
             FileRole::Secret => vec![Line { actual: text.clone(), shown: MASK.to_owned() }],
             FileRole::Variables => {
                 let mut lines = Vec::new();
                 for (variable, value) in self.pairs(file) {
-                    let shown = if is_public(&variable, &value, public_text) {
-                        &value
-                    } else {
-                        MASK
-                    };
+                    let shown = if is_public(&value, public_text) { &value } else { MASK };
                     lines.push(Line {
                         actual: format!("{variable}={value}"),
                         shown: format!("{variable}={shown}"),
@@ -141,76 +142,6 @@ impl StackSources {
             }
         }
     }
-}
-
-/// Returns the lines of YAML, with a mask for each value that looks like a credential.
-fn compose_lines(text: &str) -> Vec<Line> {
-    let mut lines = Vec::new();
-    // Set while we may be inside a multi-line credential: lines indented this far are masked.
-    let mut hidden_indent: Option<usize> = None;
-
-    for line in text.lines() {
-        let content = line.trim_start();
-        let indent = line.len() - content.len();
-        let continues_credential =
-            hidden_indent.is_some_and(|least| indent >= least || content.is_empty());
-
-        let mask_start = if continues_credential {
-            Some(indent)
-        } else if content.starts_with("-----BEGIN") {
-            // The rest of a private key follows at the same indentation.
-            hidden_indent = Some(indent);
-            Some(indent)
-        } else if let Some(start) = credential_start(line) {
-            // The value may continue on lines that are indented further.
-            hidden_indent = Some(indent + 1);
-            Some(start)
-        } else {
-            hidden_indent = None;
-            None
-        };
-
-        let shown = match mask_start {
-            Some(start) => {
-                let (visible, _) = line.split_at(start);
-                format!("{visible}{MASK}")
-            }
-            None => line.to_owned(),
-        };
-        lines.push(Line { actual: line.to_owned(), shown });
-    }
-
-    lines
-}
-
-/// Returns the position of the first value in `line` that looks like a credential.
-fn credential_start(line: &str) -> Option<usize> {
-    for (position, separator) in line.match_indices([':', '=']) {
-        // The key is the last word before the separator, and the value is all that follows it.
-        let (before, rest) = line.split_at(position);
-        let key = before
-            .trim_end_matches(['"', '\'', ' '])
-            .rsplit([' ', '"', '\'', '/'])
-            .next()?;
-        let after = rest.strip_prefix(separator)?.trim_start();
-        let value = after.trim_matches(['"', '\'', ' ']);
-
-        if !value.is_empty() && !is_reference(value) && is_credential(key, value) {
-            return Some(line.len() - after.len());
-        }
-    }
-
-    None
-}
-
-/// Whether `value` is only `$NAME` or `${NAME}`, which reveals nothing.
-fn is_reference(value: &str) -> bool {
-    let Some(name) = value.strip_prefix('$') else {
-        return false;
-    };
-    name.trim_matches(['{', '}'])
-        .chars()
-        .all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Returns the groups of changed lines, each with `context` unchanged lines around it.

@@ -16,7 +16,6 @@ use ts_rs::TS;
 
 use super::env_file;
 use crate::{
-    credential::is_credential,
     files::{DiskAccess, FileRole, SourceFile},
     source::{ImportOptions, ImportSource},
     variables::Variables,
@@ -42,7 +41,6 @@ pub struct StackSources {
     pub name: Option<String>,
     pub prefix: Option<Name>,
     pub profiles: Vec<String>,
-    pub plain: Vec<String>,
     pub overrides: Vec<PathBuf>,
     pub env_files: Vec<PathBuf>,
 }
@@ -94,7 +92,6 @@ impl StackSources {
             name: options.name.clone(),
             prefix: options.prefix.clone(),
             profiles: options.profiles.clone(),
-            plain: options.plain.clone(),
             overrides: options.overrides.clone(),
             env_files: options.env_files.clone(),
         })
@@ -116,7 +113,6 @@ impl StackSources {
             environment,
             prefix: self.prefix.clone(),
             profiles: self.profiles.clone(),
-            plain: self.plain.clone(),
             overrides: self.overrides.clone(),
             name: self.name.clone(),
             folder: Some(self.folder.clone()),
@@ -153,12 +149,12 @@ impl StackSources {
     /// read it in `spec`.
     #[must_use]
     pub fn variables(&self, spec: &AgentSpec) -> Vec<StackVariable> {
-        let public_text = serde_json::to_string(spec).unwrap_or_default();
+        let public_text = public_text(&[spec]);
 
         let mut variables = Vec::new();
         for (path, file) in self.merged_files() {
             for (name, value) in self.pairs(&file) {
-                let value = if is_public(&name, &value, &public_text) {
+                let value = if is_public(&value, &public_text) {
                     Some(value)
                 } else {
                     None
@@ -270,14 +266,16 @@ impl StackSources {
     }
 }
 
-/// Whether a value may be shown: it is not a credential, and occurs in `public_text` as a whole
-/// word anyway.
-pub(super) fn is_public(name: &str, value: &str, public_text: &str) -> bool {
+/// Returns the parts of `specs` that every member can read, as one text.
+pub(super) fn public_text(specs: &[&AgentSpec]) -> String {
+    let redacted: Vec<AgentSpec> = specs.iter().map(|spec| spec.to_redacted()).collect();
+    serde_json::to_string(&redacted).unwrap_or_default()
+}
+
+/// Whether a value may be shown, because it occurs in `public_text` as a whole word anyway.
+pub(super) fn is_public(value: &str, public_text: &str) -> bool {
     if value.is_empty() {
         return true;
-    }
-    if is_credential(name, value) {
-        return false;
     }
 
     // A specification has relative paths in their absolute form.

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use covey_types::{
     agent::{ProjectDocument, Runtime},
-    secret::SecretValue,
+    secret::{SecretName, SecretValue},
 };
 
 use super::{StackSources, env_file::assign};
@@ -25,7 +25,7 @@ const TEXT: &str = "services:
 ";
 
 #[test]
-fn stored_text_gives_the_same_stack_and_no_password_is_public() {
+fn stored_text_gives_the_same_stack_and_shows_no_value_of_an_environment_file() {
     let mut sources = sources("/srv/wiki");
     sources.environment.insert("UNUSED".to_owned(), "private".to_owned());
 
@@ -40,10 +40,10 @@ fn stored_text_gives_the_same_stack_and_no_password_is_public() {
     let shown: Vec<_> = variables.iter().map(|it| (&*it.name, it.value.as_deref())).collect();
     assert_eq!(shown, [("DB_PASSWORD", None), ("TAG", Some("1")), ("LOGIN", None)]);
 
-    let diffs = StackSources::default().diff(stored, &agent.spec);
+    let diffs = StackSources::default().diff(stored, &[&agent.spec]);
     let json = serde_json::to_string(&plan.without_secrets()).unwrap();
-    let public = format!("{json}{plan:?}{diffs:?}{}", cluster_of(&plan).export().text);
-    for password in ["correct", "horse", "battery", "staple"] {
+    let public = format!("{json}{diffs:?}{:?}", agent.spec.to_redacted());
+    for password in ["battery", "staple"] {
         assert!(!public.contains(password), "{password}: {public}");
     }
 }
@@ -116,12 +116,20 @@ fn edit_keeps_outside_changes_and_a_file_names_those_that_it_undoes() {
     let mut sources = sources("/srv/wiki");
     let mut cluster = cluster_of(&plan(&sources));
     let rotated = SecretValue::new("rotated".to_owned()).unwrap();
-    cluster.agents[0].spec.limits.memory_mib = 300;
-    cluster
-        .secrets
-        .insert("wiki/web/API_KEY".parse().unwrap(), Some(rotated.clone()));
+    let key: SecretName = "wiki/web/API_KEY".parse().unwrap();
+    let stored = &mut cluster.agents[0].spec;
+    let Runtime::Project(project) = &mut stored.runtime else {
+        panic!()
+    };
+    let service = project.services.get_mut("web").unwrap();
+    service.env.remove("API_KEY");
+    service.secrets.push(key.clone());
+    stored.secrets.push(key.clone());
+    stored.limits.memory_mib = 300;
+    cluster.secrets.insert(key, Some(rotated.clone()));
     sources.set_variable(Path::new(".env"), "TAG", Some("2"));
     let mut edit = plan(&sources);
+    edit.agents[0].keep_secrets(&cluster.agents[0].spec);
 
     let undone = cluster.compare(&edit).steps.remove(0).changes;
     cluster.keep_outside_changes(&mut edit.agents[0]);

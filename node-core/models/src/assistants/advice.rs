@@ -197,7 +197,7 @@ async fn ask_models(server: &ClusterServer, arguments: AdviceArguments) -> ApiRe
     Ok(session::ask_models(server.control.caller(), request).await?.session)
 }
 
-/// Opens a question to operators and admins, and returns its number.
+/// Opens a question to admins, and returns its number.
 async fn ask_person(server: &ClusterServer, arguments: AdviceArguments) -> ApiResult<u64> {
     let AdviceArguments { question, details, options, .. } = arguments;
 
@@ -212,7 +212,7 @@ async fn ask_person(server: &ClusterServer, arguments: AdviceArguments) -> ApiRe
         text: format!("Assistant {} asks: {question}", server.client),
         form,
         agent: None,
-        role: Role::Operator,
+        role: Role::Admin,
         node: None,
         timeout_ms: person::ANSWER_TIMEOUT_MS,
         default: None,

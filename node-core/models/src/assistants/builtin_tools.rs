@@ -286,7 +286,8 @@ async fn describe_agents(control: &Control) -> ApiResult<Value> {
     let views = control.view_now().await?;
 
     let mut agents = Vec::new();
-    for agent in views.agents.iter() {
+    for mut agent in views.agents.iter().cloned() {
+        agent.redact();
         let computer = views.nodes.iter().find(|node| Some(node.id) == agent.node);
         agents.push(json!({
             "name": agent.id,

@@ -32,7 +32,7 @@ pub struct McpScope {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum McpAdviser {
-    /// Operators and admins, who get a question to answer.
+    /// Admins, who get a question to answer.
     Person,
     /// Models of the cluster, without hosted APIs.
     Models,

@@ -29,6 +29,7 @@ use crate::{
     outbox::{InternalEvent, Outbox, StoreRecord},
     records::{
         NodeRecord, NodeRecordKey, RecordKind, RecordVersion, SharedKey, SharedValue, SharedWrite,
+        WriteSignature,
     },
 };
 
@@ -210,7 +211,7 @@ impl GossipState {
     pub(crate) fn review_shared(
         &mut self,
         select: fn(&SharedKey) -> bool,
-        is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue) -> bool,
+        is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue, Option<&WriteSignature>) -> bool,
         out: &mut Outbox,
     ) -> Vec<(SharedKey, SharedValue)> {
         let mut void_values = Vec::new();
@@ -224,6 +225,18 @@ impl GossipState {
         // A hidden write that is later than the current one can only be hidden because it is void.
         self.forget_hidden(|key, stamp, current| key.is_limit() && Some(stamp) > current, out);
         void_values
+    }
+
+    /// Drops the private parts of the specifications under `keys`, from memory and disk, and the
+    /// writes that these have replaced.
+    pub(crate) fn redact(&mut self, keys: &BTreeSet<SharedKey>, out: &mut Outbox) {
+        for write in keys.iter().filter_map(|key| self.shared.redact(key)) {
+            out.internal_event(InternalEvent::SharedChanged(write.key.clone()));
+            out.record(StoreRecord::Shared(write));
+        }
+        if !keys.is_empty() {
+            self.forget_hidden(|key, _, _| keys.contains(key), out);
+        }
     }
 
     /// Deletes hidden writes from memory and disk if `select(key, stamp, current_stamp)` is `true`.

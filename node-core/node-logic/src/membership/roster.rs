@@ -26,7 +26,7 @@ use covey_types::{
 
 use crate::{
     gossip::shared::SharedValues,
-    records::{SharedKey, SharedValue, write_id},
+    records::{SharedKey, SharedValue, WriteSignature, original_id, write_id},
 };
 
 /// Members and their roles, derived from the shared values.
@@ -119,7 +119,20 @@ impl Roster {
     ///
     /// The answer depends on the members and their limits alone, and not on the time of arrival.
     pub fn permits(&mut self, key: &SharedKey, stamp: Stamp, value: &SharedValue) -> bool {
+        self.permits_write(key, stamp, value, None)
+    }
+
+    /// Does the same as [`Self::permits`], also for a redacted write, which only its `signature`
+    /// identifies.
+    pub(crate) fn permits_write(
+        &mut self,
+        key: &SharedKey,
+        stamp: Stamp,
+        value: &SharedValue,
+        signature: Option<&WriteSignature>,
+    ) -> bool {
         let writer = stamp.node;
+        let id = || original_id(key, stamp, value, signature);
 
         match (key, value.known()) {
             // An admin in the certificate's chain may write it normally. Any other node may pass it
@@ -129,10 +142,10 @@ impl Roster {
                 let is_issuer = certificate
                     .links
                     .iter()
-                    .any(|link| link.node == writer && link.role == Role::Admin);
+                    .any(|link| link.node == writer && link.role() == Role::Admin);
                 let is_valid_issuer = is_issuer
                     && (self.revoked.is_unlimited(writer)
-                        || self.is_kept(key, stamp, value, Role::Admin));
+                        || self.revoked.keeps(writer, Role::Admin, &id()));
                 let is_passed_on = stamp == Stamp::oldest(writer);
 
                 (is_valid_issuer || is_passed_on)
@@ -159,14 +172,9 @@ impl Roster {
                 let Some(role) = required_role(writer, key, known_value) else {
                     return false;
                 };
-                self.role(writer) >= Some(role) || self.is_kept(key, stamp, value, role)
+                self.role(writer) >= Some(role) || self.revoked.keeps(writer, role, &id())
             }
         }
-    }
-
-    /// Whether a limit on the writer keeps this write, which requires `role`, valid.
-    fn is_kept(&self, key: &SharedKey, stamp: Stamp, value: &SharedValue, role: Role) -> bool {
-        self.revoked.keeps(stamp.node, role, &write_id(key, stamp, value))
     }
 
     /// Returns `true` if the chain of `certificate` leads from the cluster key to `node`, expired
@@ -312,17 +320,6 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         SharedKey::PersonName(subject, _) if *subject == node => Role::Observer,
         SharedKey::PersonName(..) => Role::Admin,
 
-        // Only an admin writes a secret, or chooses its readers, in the name of another owner.
-        SharedKey::Secret(_) => match value {
-            SharedValue::Secret(secret) if secret.owner != node => Role::Admin,
-            _ => Role::Operator,
-        },
-        SharedKey::SecretReaders(_, owner) if *owner != node => Role::Admin,
-        SharedKey::ModelKey(_) | SharedKey::ModelBudget(_) => match value {
-            SharedValue::ModelKey(record) => record.required_role(node),
-            _ => Role::Operator,
-        },
-
         SharedKey::Spec(_)
         | SharedKey::SpecVersion(..)
         | SharedKey::Update(_)
@@ -333,14 +330,17 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::Namespace(_)
         | SharedKey::Cleanup(_)
         | SharedKey::Dismissal(..)
+        | SharedKey::Secret(_)
         | SharedKey::SecretReaders(..)
+        | SharedKey::ModelKey(_)
+        | SharedKey::ModelBudget(_)
         | SharedKey::WrappedKey(..)
         | SharedKey::Freeze
         | SharedKey::Drill(_)
         | SharedKey::Discarded(_)
         | SharedKey::UnattendedData(_)
         | SharedKey::UnattendedNode(_)
-        | SharedKey::Rebalance => Role::Operator,
+        | SharedKey::Rebalance => Role::Admin,
 
         // Every member reports the problems of its own computer.
         SharedKey::Alert(rule, subject)
@@ -365,12 +365,12 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
 
         // A node steps down by itself. A person makes it do so, and lets its agents return.
         SharedKey::StepDown(subject, _) if *subject == node => Role::Worker,
-        SharedKey::StepDown(..) => Role::Operator,
+        SharedKey::StepDown(..) => Role::Admin,
         // Any member that may keep an agent's state can be its importer.
         SharedKey::Conversion(_) => Role::Worker,
 
         // These keys name the only node that may write them.
-        SharedKey::Edit(_, editor) if *editor == node => Role::Operator,
+        SharedKey::Edit(_, editor) if *editor == node => Role::Admin,
         SharedKey::ModelKeyUsage(subject) | SharedKey::Converted(subject) if *subject == node => {
             Role::Worker
         }

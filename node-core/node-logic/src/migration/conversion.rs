@@ -314,7 +314,7 @@ fn old_keepers(desired: &DesiredState<'_>, view: LocalView<'_>) -> impl Iterator
 
 /// Returns `true` if `node` has the right to write the fences that an agent lacks.
 fn may_fence(node: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> bool {
-    view.roster.role(node) >= Some(Role::Operator) || unfenced(desired, view).is_empty()
+    view.roster.role(node) == Some(Role::Admin) || unfenced(desired, view).is_empty()
 }
 
 /// Returns the old members that could still start an agent.
@@ -334,7 +334,7 @@ fn is_fenced(node: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> b
 
 fn write_fences(me: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>, out: &mut Outbox) {
     let unfenced = unfenced(desired, view);
-    if unfenced.is_empty() || view.roster.role(me) < Some(Role::Operator) {
+    if unfenced.is_empty() || view.roster.role(me) < Some(Role::Admin) {
         return;
     }
 

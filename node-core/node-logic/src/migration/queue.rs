@@ -293,7 +293,7 @@ impl PlannedMoves {
             .collect();
         for (name, PlannedRestart { to, .. }) in expired_restarts {
             let pin = desired_state(view.gossip, &name).and_then(|desired| desired.intent.pin);
-            // An operator may have pinned or removed the agent since.
+            // An admin may have pinned or removed the agent since.
             if pin != Some(to) {
                 continue;
             }

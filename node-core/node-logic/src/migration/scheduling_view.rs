@@ -22,7 +22,7 @@ use crate::{
 /// Scheduling state of a node that accepts no agents.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct SchedulingView {
-    /// `true` if an operator cordoned the node.
+    /// `true` if an admin cordoned the node.
     pub cordoned: bool,
     /// `true` if the node is shutting down.
     pub leaving: bool,

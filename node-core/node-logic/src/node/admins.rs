@@ -1,6 +1,6 @@
 //! Secrets that only admins can read.
 //!
-//! These are not secrets of agents, which any operator could replace. Each admin has an envelope
+//! These are not secrets of agents, which any admin could replace. Each admin has an envelope
 //! among the shared values, and an admin that is online seals one for a new admin. The envelope of
 //! a former admin stays, as evidence that it knows the secret.
 

@@ -182,6 +182,7 @@ impl Node {
             founded: self.profile.founded,
             version: self.machine.version.clone(),
             os: self.machine.os.clone(),
+            log: self.log_version(),
             certificate: self.profile.certificate.clone(),
             key: self.key.clone(),
             addresses: self.addresses.clone(),
@@ -301,7 +302,7 @@ impl Node {
     /// Applies changes that `from` pushed or sent.
     pub(super) fn on_delta(&mut self, now: Now, from: NodeId, delta: GossipDelta) {
         if let GossipDelta::Shared(writes) = delta {
-            self.on_writes(now, writes);
+            self.on_writes(now, from, writes);
             return;
         }
 

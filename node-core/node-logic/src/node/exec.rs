@@ -9,7 +9,7 @@ impl Node {
     /// specification `spec`: that user must be allowed to start the same agent on this node.
     ///
     /// `spec` must be the specification with which the instance was started, not the latest one.
-    /// Otherwise an operator could publish a version without secrets, pass this check, and read the
+    /// Otherwise an admin could publish a version without secrets, pass this check, and read the
     /// secrets from the instance that is still running.
     ///
     /// # Errors

@@ -5,7 +5,7 @@
 //! member may have, and mark what it is known to have.
 
 use covey_types::{
-    agent::{AgentSpec, Runtime},
+    agent::Runtime,
     ids::{Name, NodeId},
     secret::SecretName,
 };
@@ -32,7 +32,7 @@ pub struct Exposure {
     pub data: Vec<HeldCopy>,
     /// Agent logs that the member may have a copy of.
     pub logs: Vec<HeldCopy>,
-    /// Agents whose specifications contain environment variables, which are not encrypted.
+    /// Agents whose specifications contain environment variables, in any version.
     pub variables: Vec<Name>,
     /// Agents whose specifications the member wrote. They stay after its removal.
     pub agents: Vec<Name>,
@@ -116,15 +116,6 @@ impl Node {
                 _ => {}
             }
         }
-    }
-
-    /// Returns every stored version of every specification. All members have them on their disks.
-    #[must_use]
-    pub fn spec_history(&self) -> Vec<AgentSpec> {
-        self.specs()
-            .flat_map(|spec| versions_of(&self.gossip, &spec.name))
-            .map(|version| AgentSpec::clone(version.spec))
-            .collect()
     }
 
     /// Adds all logs and data folders, and marks those that `node` is known to have.

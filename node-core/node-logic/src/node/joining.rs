@@ -159,7 +159,7 @@ impl Node {
         let addresses = self.export_addresses();
         let domain = self.export_domain();
         let may_start_agents = own_agents == OwnAgents::Transferred
-            && certificate.role().is_some_and(|role| role >= Role::Operator);
+            && certificate.role().is_some_and(|role| role == Role::Admin);
         let secrets = if may_start_agents {
             let (agents, _) = self.split_agents();
             self.imported = agents;
@@ -187,6 +187,8 @@ impl Node {
         self.profile.certificate = certificate;
         self.profile.cluster_name = cluster_name;
         self.profile.founded = founded;
+        self.profile.log_received = 0;
+        self.membership.log = self.log_version();
         self.reported_addresses.clear();
         self.migration.reset_for_new_cluster(&mut self.out);
         self.crdt.reset_for_new_cluster();

@@ -9,7 +9,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use covey_types::{
-    certificate::{Departure, LinkId, Revocation, Role, WriteId},
+    certificate::{Departure, LinkId, Revocation, Role},
     event::EventKind,
     ids::{Name, NodeId},
     time::Now,
@@ -20,7 +20,7 @@ use crate::{
     membership::Roster,
     node::{Node, joining::OwnAgents},
     outbox::{InternalEvent, StopReason},
-    records::{SharedKey, SharedValue, write_id},
+    records::{SharedKey, SharedValue},
     supervision::spec_of,
 };
 
@@ -48,7 +48,12 @@ impl Node {
 
     fn write_limit(&mut self, now: Now, node: NodeId, role: Option<Role>, admission: u32) {
         let valid_links = self.links_signed_by(node);
-        let limit = Revocation { role, valid_links, valid_writes: self.writes_of(node), admission };
+        let limit = Revocation {
+            role,
+            valid_links,
+            valid_writes: self.gossip.shared().write_ids(node),
+            admission,
+        };
 
         let value = SharedValue::Revoked(Arc::new(limit));
         self.gossip.share(now, SharedKey::Revoked(node), value, &mut self.out);
@@ -59,7 +64,7 @@ impl Node {
         let departure = Departure {
             certificate: self.profile.certificate.clone(),
             valid_links: self.links_signed_by(self.me),
-            valid_writes: self.writes_of(self.me),
+            valid_writes: self.gossip.shared().write_ids(self.me),
             is_retirement: own_agents == OwnAgents::LeftBehind,
         };
 
@@ -99,15 +104,6 @@ impl Node {
             .chain([&self.profile.certificate])
             .filter(|certificate| revoked.role_before_departure(certificate).is_some())
             .flat_map(|certificate| certificate.signed_by(issuer))
-            .collect()
-    }
-
-    fn writes_of(&self, writer: NodeId) -> BTreeSet<WriteId> {
-        self.gossip
-            .shared()
-            .entries()
-            .filter(|(_, stamp, _)| stamp.node == writer)
-            .map(|(key, stamp, value)| write_id(key, stamp, value))
             .collect()
     }
 
@@ -158,10 +154,10 @@ impl Node {
         let is_removed = self.roster.role(self.me).is_none();
         let void_values = self.gossip.review_shared(
             select,
-            |key, stamp, value| {
+            |key, stamp, value, signature| {
                 // A removed node keeps its own writes, so that its user can take the agents along.
                 let is_exempt = is_removed && stamp.node == self.me && !key.is_membership();
-                is_exempt || self.roster.permits(key, stamp, value)
+                is_exempt || self.roster.permits_write(key, stamp, value, signature)
             },
             &mut self.out,
         );

@@ -33,21 +33,22 @@ impl Node {
 
     /// Returns `true` if a member may read the log of an agent.
     ///
-    /// Operators and admins always may. Workers and observers may while the agent exists, unless
-    /// its owner has named keepers and they are not among them.
+    /// A program may print whatever it was started with, so its log is no less private than that.
+    /// Admins always may read it, and so may the keepers that the owner has named. Without such a
+    /// list, the workers may that can run the agent.
     #[must_use]
     pub fn may_read_log(&self, agent: &Name, member: NodeId) -> bool {
         let role = self.roster.role(member);
-        if role >= Some(Role::Operator) {
+        if role == Some(Role::Admin) {
             return true;
         }
         let Some(desired) = desired_state(&self.gossip, agent) else {
             return false;
         };
 
-        let is_member = role.is_some();
-        let has_default_keepers = desired.spec.placement.keepers == Audience::Operators;
-        (is_member && has_default_keepers)
+        let may_run = self.may_read_spec(desired.spec, member);
+        let has_default_keepers = desired.spec.placement.keepers == Audience::Admins;
+        (may_run && has_default_keepers)
             || placement::is_keeper(desired.spec, &desired.intent, member, role)
     }
 }

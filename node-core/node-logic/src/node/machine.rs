@@ -135,6 +135,7 @@ pub struct Node {
     pub(super) shell_problems: Vec<ProblemView>,
     pub(super) problem_watch: ProblemWatch,
     secrets: Secrets,
+    pub(super) spec_review: super::private_specs::SpecReview,
     pub(super) events: EventStore,
 
     /// Effects, records and internal events that the services have emitted.
@@ -364,6 +365,7 @@ impl Node {
         self.gossip
             .on_timeout(now, &peers, self.events.ranges(), &mut self.out);
 
+        self.review_specs(now);
         self.events.on_timeout(now, &mut self.out);
         self.pairing.on_timeout(now);
         self.record_omitted(now);
@@ -386,15 +388,19 @@ impl Node {
 
     /// Returns the next effect.
     pub fn poll_effect(&mut self) -> Option<Effect> {
-        let mut effect = self.out.poll_effect()?;
+        loop {
+            let mut effect = self.out.poll_effect()?;
 
-        // Services leave addresses and signatures to the node, which fills them in here.
-        if let Effect::Dial { peer, addresses } = &mut effect {
-            *addresses = self.addresses_of(*peer);
+            // Services leave addresses and signatures to the node, which fills them in here.
+            if let Effect::Dial { peer, addresses } = &mut effect {
+                *addresses = self.addresses_of(*peer);
+            }
+
+            self.sign_writes(&mut effect);
+            if let Some(effect) = self.withhold_private_parts(effect) {
+                return Some(effect);
+            }
         }
-
-        self.sign_writes(&mut effect);
-        Some(effect)
     }
 
     /// Returns the due time of [`Self::handle_timeout`].
@@ -437,6 +443,7 @@ impl Node {
                     self.gossip.fence_incarnation(node, incarnation, &mut self.out);
                 }
                 self.membership.on_detect(now, from, detector_message, &mut self.out);
+                self.adopt_log_version(now, from);
             }
             Message::Migration(message) => {
                 let context = migration_context!(self);
@@ -560,6 +567,7 @@ impl Profile {
             founded,
             whereabouts: Whereabouts::default(),
             managed: false,
+            log_received: 0,
         }
     }
 }

@@ -46,7 +46,7 @@ pub struct ModelKeyState {
 impl ModelKeyCommand {
     pub(super) fn required_role(&self) -> Role {
         match self {
-            Self::Add(_) | Self::SetBudget { .. } | Self::Revoke { .. } => Role::Operator,
+            Self::Add(_) | Self::SetBudget { .. } | Self::Revoke { .. } => Role::Admin,
             Self::Count { .. } => Role::Worker,
         }
     }
@@ -89,7 +89,7 @@ impl Node {
         Some(ModelKeyState {
             key: ModelKey { name, hash, account, budget },
             created: stamp.wall,
-            is_void: self.roster.role(stamp.node) < Some(record.required_role(stamp.node)),
+            is_void: self.roster.role(stamp.node) < Some(Role::Admin),
             usage: self.total_key_usage(id, date),
         })
     }
@@ -148,11 +148,6 @@ impl Node {
             ModelKeyCommand::Add(key) => {
                 let ModelKey { name, hash, account, budget } = *key;
                 let record = ModelKeyRecord { name, hash, account };
-                let required_role = record.required_role(self.me);
-                if self.roster.role(self.me) < Some(required_role) {
-                    return Err(CommandError::Forbidden { required_role });
-                }
-
                 let id = ModelKeyId::of(&hash);
                 self.set_model_budget(now, id, budget);
                 let value = SharedValue::ModelKey(Arc::new(record));

@@ -32,7 +32,7 @@ pub(super) fn required_role(command: &NameCommand) -> Role {
         | NameCommand::SetMetadata { .. }
         | NameCommand::Join { .. }
         | NameCommand::Quit { .. } => Role::Worker,
-        NameCommand::SetBackend { .. } | NameCommand::CleanUp { .. } => Role::Operator,
+        NameCommand::SetBackend { .. } | NameCommand::CleanUp { .. } => Role::Admin,
     }
 }
 

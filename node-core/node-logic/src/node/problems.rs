@@ -74,6 +74,12 @@ impl Node {
         let mut problems = self.local_problems();
         problems.extend(self.shell_problems.iter().filter(|it| is_from_raft(it)).cloned());
         problems.extend(self.quorum_problem(nodes));
+        let version_problems = self.version_problems(nodes);
+        if !version_problems.is_empty() {
+            // The remedy for a lost majority would discard the log of computers that are online.
+            problems.retain(|problem| problem.kind != ProblemKind::NoQuorum);
+        }
+        problems.extend(version_problems);
         problems.extend(self.member_problems(nodes));
         problems.extend(self.succession_problems(nodes));
         problems.extend(self.agent_problems());

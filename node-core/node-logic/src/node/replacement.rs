@@ -1,6 +1,6 @@
 //! Preconditions, progress and problems of commands that restore or upload an agent's data.
 //!
-//! A *replacement* exchanges the files in an agent's data folder. An operator orders it through a
+//! A *replacement* exchanges the files in an agent's data folder. An admin orders it through a
 //! shared value, and one member, the *executor*, carries it out. `covey-node` calls the queries
 //! here before and during such a command.
 //!

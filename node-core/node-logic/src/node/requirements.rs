@@ -205,7 +205,7 @@ impl Node {
     }
 
     /// Returns the specification of an agent whose mounts this node may read for a backup. Any
-    /// operator can write a specification, so it counts only if this node would agree to run it.
+    /// admin can write a specification, so it counts only if this node would agree to run it.
     #[must_use]
     pub fn spec_with_local_mounts(&self, name: &Name) -> Option<AgentSpec> {
         let desired = self.desired_first_instance(name)?;
@@ -240,6 +240,7 @@ impl Node {
         };
 
         self.roster.role(self.me) >= Some(Role::Worker)
+            && !desired.spec.redacted
             && placement::is_suitable(desired.spec, summary)
             && placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
     }

@@ -57,7 +57,7 @@ impl Node {
 
         let mut unconfirmed = Vec::new();
         for (node, role) in self.roster.iter() {
-            if role >= Role::Admin {
+            if role == Role::Admin {
                 continue;
             }
 

@@ -75,14 +75,14 @@ impl Node {
 
     /// Returns the nodes that may run the jobs of a queue. These are the nodes that would also run
     /// the submitter's program as an agent. There are none if the submitter is no longer an
-    /// operator.
+    /// admin.
     ///
     /// The concurrency of each node is its number of CPUs.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
         let members = self.supervision.candidates(self.local_view());
         let submitter = members
             .iter()
-            .find(|member| job.is_from(member.node) && member.role >= Role::Operator);
+            .find(|member| job.is_from(member.node) && member.role == Role::Admin);
         let Some(submitter) = submitter else { return Vec::new() };
 
         // Make up an agent for the jobs, and ask placement where that agent would be allowed to

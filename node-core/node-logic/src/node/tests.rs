@@ -236,7 +236,7 @@ fn non_member_may_run_no_command() {
 
     node.input(Input::Command { ticket: Ticket(900), actor: stranger, command });
 
-    assert_eq!(node.replies[0].1, Err(CommandError::Forbidden { required_role: Role::Operator }));
+    assert_eq!(node.replies[0].1, Err(CommandError::Forbidden { required_role: Role::Admin }));
 }
 
 #[test]

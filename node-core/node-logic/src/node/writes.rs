@@ -4,14 +4,14 @@
 //! write therefore carries the signature of its writer, and counts only if the writer's role
 //! permits it. A *limit* is a revocation or a departure, which lowers or ends that role.
 
-use covey_types::time::Now;
+use covey_types::{certificate::Role, ids::NodeId, time::Now};
 
 use crate::{
     gossip::signature,
     message::{GossipDelta, Message, Publication, SyncMessage},
     node::Node,
     outbox::Effect,
-    records::{SharedKey, SharedWrite},
+    records::{SharedKey, SharedValue, SharedWrite},
 };
 
 impl Node {
@@ -40,29 +40,29 @@ impl Node {
     }
 
     /// Merges the received writes that are valid. Every write of another node passes through here,
-    /// whether it came from its writer or was forwarded.
-    pub(super) fn on_writes(&mut self, now: Now, writes: Vec<SharedWrite>) {
+    /// whether the sender `from` is its writer or has forwarded it.
+    pub(super) fn on_writes(&mut self, now: Now, from: NodeId, writes: Vec<SharedWrite>) {
         // Limits and certificates come first, because they decide about all other writes.
         let (membership_writes, other_writes): (Vec<_>, Vec<_>) =
             writes.into_iter().partition(|write| write.key.is_membership());
-        self.merge_membership_writes(now, membership_writes);
+        self.merge_membership_writes(now, from, membership_writes);
 
         for write in other_writes {
-            if self.accepts(&write) {
+            if self.accepts(from, &write) {
                 self.gossip.merge_verified(now, write, &mut self.out);
             }
         }
     }
 
     /// Merges limits and certificates in rounds, because each of them may make another valid.
-    fn merge_membership_writes(&mut self, now: Now, mut pending: Vec<SharedWrite>) {
+    fn merge_membership_writes(&mut self, now: Now, from: NodeId, mut pending: Vec<SharedWrite>) {
         // Limits go before certificates.
         pending.sort_by_key(|write| !write.key.is_limit());
 
         while !pending.is_empty() {
             let count_before = pending.len();
             for write in std::mem::take(&mut pending) {
-                if !self.accepts(&write) {
+                if self.removal_undone_by(&write).is_some() || !self.accepts(from, &write) {
                     pending.push(write);
                     continue;
                 }
@@ -81,11 +81,37 @@ impl Node {
             }
             self.on_roster(now);
         }
+
+        // The writer takes only a later write, so an admin states the removal again.
+        for write in pending {
+            if self.roster.role(self.me) == Some(Role::Admin)
+                && let Some(removal) = self.removal_undone_by(&write)
+                && self.accepts(from, &write)
+            {
+                let key = write.key.clone();
+                self.gossip.merge_verified(now, write, &mut self.out);
+                self.gossip.share(now, key, removal, &mut self.out);
+            }
+        }
+    }
+
+    /// Returns the removal that `write` would replace by a role. A removal is final, but an admin
+    /// that has not heard of it can still change the role of that member.
+    fn removal_undone_by(&self, write: &SharedWrite) -> Option<SharedValue> {
+        let current = self.gossip.shared().get(&write.key)?;
+        match (current, write.value.known()) {
+            (SharedValue::Revoked(old), SharedValue::Revoked(new))
+                if old.role.is_none() && new.role.is_some() =>
+            {
+                Some(current.clone())
+            }
+            _ => None,
+        }
     }
 
     /// Returns `true` if a write would win the merge, is permitted, and is signed by its writer.
     /// The signature is checked last, because that costs the most.
-    fn accepts(&mut self, write: &SharedWrite) -> bool {
+    fn accepts(&mut self, from: NodeId, write: &SharedWrite) -> bool {
         let SharedWrite { key, stamp, value, .. } = write;
         let shared = self.gossip.shared();
 
@@ -93,9 +119,19 @@ impl Node {
         // backup could replace it.
         let is_final = matches!(key, SharedKey::Left(..)) && shared.stamp(key).is_some();
 
-        !is_final
-            && shared.is_newer(key, *stamp)
-            && self.roster.permits(key, *stamp, value)
-            && self.verifier.is_authentic(self.roster.cluster(), write)
+        if is_final
+            || !shared.would_take(write)
+            || !self
+                .roster
+                .permits_write(key, *stamp, value, write.signature.as_deref())
+        {
+            return false;
+        }
+
+        if write.is_redacted() {
+            self.roster.role(from) == Some(Role::Admin)
+        } else {
+            self.verifier.is_authentic(self.roster.cluster(), write)
+        }
     }
 }

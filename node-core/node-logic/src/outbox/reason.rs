@@ -55,8 +55,6 @@ pub enum StopReason {
     NotPermitted,
     /// The specification or the intent is void, because its author has lost the right to write it.
     Voided,
-    /// The agent's owner may no longer use one of its secrets.
-    SecretDenied,
     /// The cluster that this node has joined has another agent of the same name.
     NameTaken,
     /// The instance on this member has precedence.

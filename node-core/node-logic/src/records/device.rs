@@ -17,12 +17,14 @@ pub struct DeviceId(pub [u8; 8]);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum DeviceRole {
-    /// Reads the state of the cluster and the logs of agents.
+    /// Reads the state of the cluster, but no logs, commands or variables.
     Observer,
     /// Also answers questions, dismisses problems, and stops and starts agents that exist.
     Responder,
-    /// Also does all that an operator may, which includes running programs.
-    Operator,
+    /// Does all that the computer's user may, as any device could that runs programs.
+    // Key files of version 0.1.0 have the alias.
+    #[serde(alias = "operator")]
+    Admin,
 }
 
 /// Pairing of a device. Every member can read it, so it has only the hash of a secret.

@@ -21,7 +21,7 @@ use covey_types::{
     node_summary::{LanAddress, NodeSummary},
     secret::SecretName,
     time::Wall,
-    wire::{LaterValue, open::open},
+    wire::{LaterValue, OpenEnum as _, open::open},
 };
 use serde::{Deserialize, Serialize};
 
@@ -349,7 +349,7 @@ pub struct StoppedServices {
     pub services: BTreeSet<String>,
 }
 
-/// Scheduling setting of a node, set by an operator.
+/// Scheduling setting of a node, set by an admin.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Scheduling {
     /// `true` if no new agents are placed on the node.
@@ -499,6 +499,23 @@ pub enum SharedValue {
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
+}
+
+impl SharedValue {
+    /// Returns the specification in the value: the latest one of an agent, or one of its history.
+    #[must_use]
+    pub fn spec(&self) -> Option<&AgentSpec> {
+        match self.known() {
+            Self::Spec(spec) => Some(spec),
+            Self::SpecVersion(version) => Some(&version.spec),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` for a specification whose private parts are left out.
+    pub(crate) fn is_redacted(&self) -> bool {
+        self.spec().is_some_and(|spec| spec.redacted)
+    }
 }
 
 impl SharedKey {

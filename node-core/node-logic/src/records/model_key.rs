@@ -2,12 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{
-    account::Account,
-    certificate::Role,
-    ids::{Name, NodeId},
-    model_key::ModelKeyId,
-};
+use covey_types::{account::Account, ids::Name, model_key::ModelKeyId};
 use serde::{Deserialize, Serialize};
 
 /// API key for language models.
@@ -45,20 +40,6 @@ pub struct KeyUsageRecord {
     /// Last day on which any key was used.
     pub date: UsageDate,
     pub keys: BTreeMap<ModelKeyId, KeyUsage>,
-}
-
-impl ModelKeyRecord {
-    /// Returns the lowest role with which `writer` may create the key. A key can use everything
-    /// that its account has reserved, so only an admin may create one for another user's account.
-    #[must_use]
-    pub fn required_role(&self, writer: NodeId) -> Role {
-        let is_own = self.account == Account::Owner(writer);
-        if is_own || matches!(self.account, Account::Agent(_)) {
-            Role::Operator
-        } else {
-            Role::Admin
-        }
-    }
 }
 
 impl KeyUsage {

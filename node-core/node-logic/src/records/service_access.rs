@@ -15,7 +15,7 @@ pub struct ServiceAccess {
 /// Stored form of a [`ServiceAccess`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceAccessRecord {
-    /// Data set of the agent. An operator who removes the agent may not delete this record, so the
+    /// Data set of the agent. An admin who removes the agent may not delete this record, so the
     /// data set keeps a later agent of the same name from inheriting it.
     pub set: DataSetId,
     pub access: ServiceAccess,

@@ -25,7 +25,7 @@ const NONCE: [u8; 12] = [0; 12];
 const INFO: &[u8] = b"covey 1 key of a secret";
 
 /// Returns the associated data that binds a ciphertext to the name, the `owner` and the `version`
-/// of a secret. If an operator republishes another user's ciphertext as its own, decryption fails,
+/// of a secret. If an admin republishes another user's ciphertext as its own, decryption fails,
 /// so the readers cannot be tricked into passing it the key.
 pub(super) fn label(name: &SecretName, owner: NodeId, version: u64) -> Vec<u8> {
     [name.as_str().as_bytes(), &owner.0, &version.to_be_bytes()].concat()

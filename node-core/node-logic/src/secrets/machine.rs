@@ -89,7 +89,7 @@ impl Secrets {
         // One node distributes: the owner if it can, or else the reader with the lowest id.
         let mut candidates = std::iter::once(owner).chain(keys.keys().copied());
         let distributor = candidates.find(|node| {
-            let may_write = view.roster.role(*node) >= Some(Role::Operator);
+            let may_write = view.roster.role(*node) == Some(Role::Admin);
             has_key(node) && is_reader(node) && may_write && view.membership.is_present(*node)
         });
         if distributor != Some(self.me) {

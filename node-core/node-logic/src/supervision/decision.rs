@@ -192,12 +192,6 @@ impl DecisionInputs<'_> {
             return Decision::Stop(StopReason::DataReplaced);
         }
 
-        // The agent's owner has lost the right to a secret. If we kept the agent, its next restart
-        // would hand it the secret's newest value.
-        if !self.may_use_secrets(&hosted.spec, desired.intent.owner) {
-            return Decision::Stop(StopReason::SecretDenied);
-        }
-
         match self.check_running_conditions(hosted, desired) {
             HostedDecision::Keep => {
                 let decision = match self.advance_update(hosted, desired) {
@@ -245,9 +239,9 @@ impl DecisionInputs<'_> {
     }
 
     /// Checks the permissions that nothing can override, not even a pin: this node is no observer,
-    /// its user accepts the agent's program, and the agent's owner may use the agent's secrets.
+    /// has the whole specification, and its user accepts the agent's program.
     fn may_run(&self, desired: &DesiredState<'_>) -> bool {
-        if self.view.roster.role(self.me) == Some(Role::Observer) {
+        if self.view.roster.role(self.me) == Some(Role::Observer) || desired.spec.redacted {
             return false;
         }
         let Some(summary) = summary_of(self.view.gossip, self.me) else {
@@ -255,14 +249,6 @@ impl DecisionInputs<'_> {
         };
 
         placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
-            && self.may_use_secrets(desired.spec, desired.intent.owner)
-    }
-
-    fn may_use_secrets(&self, spec: &AgentSpec, owner: NodeId) -> bool {
-        !spec
-            .secrets
-            .iter()
-            .any(|name| self.view.secret_rights().denies_use(name, owner))
     }
 
     /// Returns the other node that hosts the agent, if the local instance has ended. If both

@@ -19,8 +19,8 @@ pub(crate) fn check_exec(
     member: NodeId,
     view: LocalView<'_>,
 ) -> Result<(), String> {
-    if view.roster.role(member) < Some(Role::Operator) {
-        return Err("only operators and admins may run commands".to_owned());
+    if view.roster.role(member) < Some(Role::Admin) {
+        return Err("only admins may run commands".to_owned());
     }
     let Some(desired) = desired_state(view.gossip, &spec.name) else {
         return Err("the agent was removed".to_owned());
@@ -33,11 +33,6 @@ pub(crate) fn check_exec(
         return Err(
             "the computer of the agent accepts no such programs from other computers".to_owned()
         );
-    }
-
-    let rights = view.secret_rights();
-    if let Some(name) = spec.secrets.iter().find(|name| rights.denies_use(name, member)) {
-        return Err(format!("the agent has the secret {name}, which this computer may not read"));
     }
 
     Ok(())

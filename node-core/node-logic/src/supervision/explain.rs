@@ -293,6 +293,11 @@ impl DecisionInputs<'_> {
             HoldReason::Retrying => "keeps crashing: starts again after a pause".to_owned(),
             HoldReason::Failed => "keeps crashing: restart it manually".to_owned(),
             HoldReason::NoStandby => "waits for its last computer to choose a standby".to_owned(),
+            HoldReason::Redacted => {
+                "waits for a computer that has its command and variables; if none is left, restore \
+                 it from a backup"
+                    .to_owned()
+            }
             HoldReason::DataAway(node) => {
                 format!("waits for {}, which may have its newest data", title(node))
             }

@@ -669,7 +669,7 @@ fn reachability(view: LocalView<'_>, node: NodeId) -> MemberReachability {
     }
 }
 
-/// Returns `true` if an operator cordoned the node.
+/// Returns `true` if an admin cordoned the node.
 fn is_cordoned(gossip: &GossipState, node: NodeId) -> bool {
     let value = gossip.shared().get(&SharedKey::Scheduling(node));
     matches!(value, Some(SharedValue::Scheduling(scheduling)) if scheduling.cordoned)

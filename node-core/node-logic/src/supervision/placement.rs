@@ -28,7 +28,7 @@ pub struct PlacementCandidate<'a> {
     pub node: NodeId,
     pub role: Role,
     pub reachability: MemberReachability,
-    /// `true` if the node accepts no new agents: an operator cordoned it, or it is shutting down.
+    /// `true` if the node accepts no new agents: an admin cordoned it, or it is shutting down.
     pub cordoned: bool,
     /// Number of agents on the node.
     pub agents: u32,

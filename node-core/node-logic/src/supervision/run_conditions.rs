@@ -94,6 +94,8 @@ pub enum HoldReason {
     LastSnapshot(NodeId),
     /// The node with the data of a synchronous agent has not named a standby yet.
     NoStandby,
+    /// This node has become an admin, and has yet to get the private parts of the specification.
+    Redacted,
 }
 
 /// Decision about a hosted agent.
@@ -114,6 +116,11 @@ impl DecisionInputs<'_> {
         let mut holds = Vec::new();
         if self.is_left_at_home(desired) {
             holds.push(HoldReason::Away);
+        }
+        if desired.spec.redacted
+            && self.view.roster.role(self.me) == Some(covey_types::certificate::Role::Admin)
+        {
+            holds.push(HoldReason::Redacted);
         }
 
         if desired.spec.class == PartitionClass::MajorityOnly {

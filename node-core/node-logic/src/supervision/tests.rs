@@ -168,7 +168,7 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
     let mut nodes = candidates(&summaries);
     // A named volume is data, which a worker may not keep.
     for node in &mut nodes {
-        node.role = Role::Operator;
+        node.role = Role::Admin;
     }
     let intent = Intent { owner: nodes[0].node, ..intent() };
     let program = |confinement: Option<Confinement>, folder: Option<String>| {

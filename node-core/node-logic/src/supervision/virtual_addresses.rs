@@ -1,6 +1,6 @@
 //! Virtual addresses that are in effect, read from the shared values.
 //!
-//! Only admins write addresses, but operators remove stacks. An address therefore counts only while
+//! Only admins write addresses, but admins remove stacks. An address therefore counts only while
 //! the stack for which it was set exists.
 
 use std::collections::BTreeMap;

@@ -13,7 +13,7 @@ use std::{
 };
 
 use covey_blobs::{ContentError, ContentStore};
-use covey_node_logic::{Node, records::SharedValue, supervision::placement::steward};
+use covey_node_logic::{Node, supervision::placement::steward};
 use covey_types::{
     ContentId, NodeId,
     agent::{AgentSpec, Program, Runtime},
@@ -86,11 +86,7 @@ fn files_to_keep(
 ) -> BTreeMap<String, BTreeSet<ContentId>> {
     let mut files: BTreeMap<String, BTreeSet<ContentId>> = BTreeMap::new();
     for (key, value) in node.shared().without_crdts() {
-        let spec = match value {
-            SharedValue::Spec(spec) => spec,
-            SharedValue::SpecVersion(version) => &version.spec,
-            _ => continue,
-        };
+        let Some(spec) = value.spec() else { continue };
         let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else {
             continue;
         };
@@ -98,7 +94,9 @@ fn files_to_keep(
         // The stamp of a shared value names the node that wrote it.
         let is_uploader = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
         let owner = format!("{OWNER_PREFIX}{}", spec.name);
-        if is_uploader || is_selected(node.id(), &owner, eligible) {
+        let mut readers = eligible.clone();
+        readers.retain(|member| node.may_read_spec(spec, *member));
+        if is_uploader || is_selected(node.id(), &owner, &readers) {
             files.entry(owner).or_default().insert(tree);
         }
     }

@@ -17,6 +17,7 @@ use crate::{
     NodeHandle, Views,
     auctions::{Market, TradingParty},
     handle::{ScopedPrimitives, SessionClient, TaskClient},
+    https::DeviceRole,
     messages::Messages,
     observe::metrics::Monitor,
     rpc::CallOrigin,
@@ -34,8 +35,8 @@ pub struct Caller {
     /// The program whose access token came with the request. `None` for the user, and for a request
     /// that an agent wrote to its standard output.
     pub(crate) program: Option<ProgramIdentity>,
-    /// Paired device from which the user sends the request.
-    pub(super) device: Option<Name>,
+    /// Paired device from which the user sends the request, with its role.
+    pub(super) device: Option<(Name, DeviceRole)>,
     /// Admin that sends the request from another computer.
     pub(super) remote_admin: Option<NodeId>,
     /// Access to locks, counters, variables and the other coordination primitives.
@@ -102,10 +103,10 @@ impl Caller {
         self.remote_admin.is_some()
     }
 
-    /// Returns `true` for the person at this computer: not a program, a paired device or an admin
-    /// at another computer.
+    /// Returns `true` for the person at this computer: not a program, an admin at another
+    /// computer, or a paired device with fewer rights.
     pub(super) fn is_own_user(&self) -> bool {
-        self.name().is_none() && self.device.is_none() && self.remote_admin.is_none()
+        self.name().is_none() && !self.is_restricted_device() && self.remote_admin.is_none()
     }
 
     /// Returns the job; `None` for an agent, and for the user of the node.

@@ -49,64 +49,64 @@ use crate::{
 
 crate::commands! {
     "agent.start" agent::start: StartAgent => (),
-        Operator T0 "Start an agent" "Run a program, or one of the agents that come with Covey."
+        Admin T0 "Start an agent" "Run a program, or one of the agents that come with Covey."
         ["run", "create", "new", "deploy"];
     "agent.preview" agent::preview: PreviewAgent => PlacementView,
         Observer Read "Preview the start of an agent" "Compare all computers as hosts of an agent \
         that is not started yet." ["plan", "dry run", "candidates", "placement"];
     "agent.pack" agent_files::pack: PackAgentFiles => PackedFiles,
-        Operator T0 "Pack the files of an agent" "Combine files and folders of this computer for \
+        Admin T0 "Pack the files of an agent" "Combine files and folders of this computer for \
         the specification of a program." ["upload", "folder", "files"];
     "agent.record_sources" agent_sources::record: RecordAgentSources => (),
-        Operator T0 "Record the sources of an agent" "Remember from which files of this computer \
+        Admin T0 "Record the sources of an agent" "Remember from which files of this computer \
         an agent was made." ["files", "origin"];
     "agent.unsent_edits" agent_sources::unsent_edits: GetUnsentEdits => Option<UnsentEdits>,
-        Operator Read "List an agent's unsent edits" "List the files that have changed since this \
+        Admin Read "List an agent's unsent edits" "List the files that have changed since this \
         computer sent them." ["files", "changed", "outdated"];
     "agent.update" update::update: UpdateAgent => Vec<FieldChange>,
-        Operator T1 "Update an agent" "Change the specification of an agent; the previous version \
+        Admin T1 "Update an agent" "Change the specification of an agent; the previous version \
         returns if the new one fails." ["set", "change", "upgrade", "scale"];
     "agent.history" update::history: GetAgentHistory => Vec<SpecVersionView>,
         Observer Read "List the versions of an agent" "List the last ten specifications of an \
         agent, with their differences." ["revisions", "changes", "diff"];
     "agent.rollback" update::roll_back: RollBackAgent => Vec<FieldChange>,
-        Operator T1 "Roll an agent back" "Return to an earlier version of an agent, with its \
+        Admin T1 "Roll an agent back" "Return to an earlier version of an agent, with its \
         present data or that from before the update." ["undo", "revert", "previous"];
     "agent.decide" update::decide: DecideUpdate => (),
-        Operator T1 "Decide about an update" "Go back, keep waiting, or keep a new version that \
+        Admin T1 "Decide about an update" "Go back, keep waiting, or keep a new version that \
         does not answer." ["cancel", "stuck", "wait"];
     "agent.pull" image::pull: PullAgentImages => Vec<FieldChange>,
-        Operator T1 "Update the images of an agent" "Pull the newest images under the tags of an \
+        Admin T1 "Update the images of an agent" "Pull the newest images under the tags of an \
         agent, and update it to them." ["upgrade", "docker", "latest", "digest"];
     "agent.images" image::list: GetAgentImages => ImagesView,
         Observer Read "List the images of an agent" "List the images of an agent, and their \
         updates." ["docker", "outdated", "tags"];
     "agent.check_images" image::check: CheckAgentImages => (),
-        Operator T0 "Look for newer images" "Ask the registries for newer images of an agent, \
+        Admin T0 "Look for newer images" "Ask the registries for newer images of an agent, \
         without downloading them." ["docker", "outdated", "upgrade"];
     "agent.set_updates" image::set_updates: SetAgentUpdates => (),
-        Operator T0 "Choose how images are updated" "Ignore the newer images of an agent, show \
+        Admin T0 "Choose how images are updated" "Ignore the newer images of an agent, show \
         them, or install them at night." ["automatic", "watchtower", "upgrade"];
     "registry.login" image::log_in: LogInToRegistry => LoginStored,
-        Operator T0 "Add a registry login" "Store a login with which your computers pull private \
+        Admin T0 "Add a registry login" "Store a login with which your computers pull private \
         images." ["docker", "private", "ghcr"];
     "agent.stop" agent::stop: StopAgent => (),
-        Operator T1 "Stop an agent" "Stop an agent and keep its specification."
+        Admin T1 "Stop an agent" "Stop an agent and keep its specification."
         ["halt", "end", "pause", "suspend"];
     "agent.resume" agent::resume: ResumeAgent => (),
-        Operator T0 "Resume an agent" "Start a stopped agent again, with the state that it exported."
+        Admin T0 "Resume an agent" "Start a stopped agent again, with the state that it exported."
         ["continue", "start", "wake"];
     "agent.restart" agent::restart: RestartAgent => (),
-        Operator T1 "Restart an agent" "Restart an agent, or start one that stopped or failed."
+        Admin T1 "Restart an agent" "Restart an agent, or start one that stopped or failed."
         ["again", "reset", "resume"];
     "agent.move" agent::relocate: MoveAgent => (),
-        Operator T1 "Move an agent" "Pin an agent to a computer, or place it automatically."
+        Admin T1 "Move an agent" "Pin an agent to a computer, or place it automatically."
         ["migrate", "place", "pin", "relocate"];
     "agent.remove" removal::remove: RemoveAgent => (),
-        Operator T1 "Remove an agent" "Stop an agent and delete its specification."
+        Admin T1 "Remove an agent" "Stop an agent and delete its specification."
         ["delete", "retire", "rm"];
     "agent.undo_remove" removal::undo: UndoRemoval => (),
-        Operator T0 "Undo the removal of an agent" "Bring back an agent that was removed on this \
+        Admin T0 "Undo the removal of an agent" "Bring back an agent that was removed on this \
         computer, with its state or files." ["undelete", "restore", "rm"];
     "agent.call" message::call: CallAgent => CallAnswer,
         Worker T0 "Call an agent" "Send an agent a message and wait for its answer."
@@ -125,7 +125,7 @@ crate::commands! {
         Worker Read "Get the answer of a call" "Fetch the answer to an asynchronous call."
         ["async", "await", "future", "handle"] Caller => Programs;
     "agent.logs" agent::logs: AgentLogs => LogPage,
-        Observer Read "Read an agent's log" "Read or search the log of an agent, wherever it ran."
+        Worker Read "Read an agent's log" "Read or search the log of an agent, wherever it ran."
         ["output", "stderr", "search"];
     "agent.availability" availability::report: GetAvailability => AvailabilityReport,
         Observer Read "Show uptime and outages" "Report how long agents were up in the last 30 \
@@ -155,26 +155,26 @@ crate::commands! {
         Observer Read "Show an app's icon" "Return the icon that the web page of an agent names."
         ["favicon", "logo"];
     "stack.service" stack_service::act: ActOnService => (),
-        Operator T1 "Restart one service" "Start, stop or restart one service of a stack, while the \
+        Admin T1 "Restart one service" "Start, stop or restart one service of a stack, while the \
         others keep running." ["compose", "container"];
     "agent.state" data::state: GetAgentState => AgentStateText,
-        Operator Read "Show an agent's state" "Show the current state of an agent, or the state in \
+        Admin Read "Show an agent's state" "Show the current state of an agent, or the state in \
         one of its snapshots." ["inspect", "memory", "snapshot", "export"];
     "agent.list" views::agents: ListAgents => Vec<AgentView>,
         Observer Read "List agents" "List all agents of the cluster."
         ["ls", "show"] Caller => Programs;
 
     "exec.open" exec::open: OpenExec => ExecOpened,
-        Operator T0 "Run a command in an agent" "Open a terminal, or run a command, with the folder \
+        Admin T0 "Run a command in an agent" "Open a terminal, or run a command, with the folder \
         and the variables of a running agent." ["shell", "console", "ssh", "terminal"];
     "exec.write" exec::write: WriteExec => InputOutcome,
-        Operator T0 "Send input to a command" "Send input to a command in an agent, or resize its \
+        Admin T0 "Send input to a command" "Send input to a command in an agent, or resize its \
         terminal." ["stdin", "type"];
     "exec.read" exec::read: ReadExec => Vec<ExecOutput>,
-        Operator Read "Read the output of a command" "Take the next output of a command in an agent."
+        Admin Read "Read the output of a command" "Take the next output of a command in an agent."
         ["stdout", "exit code"];
     "exec.close" exec::close: CloseExec => (),
-        Operator T0 "End a command" "End a command in an agent." ["hang up", "kill"];
+        Admin T0 "End a command" "End a command in an agent." ["hang up", "kill"];
 
     "data.list" data::list: ListData => Vec<DataHistory>,
         Observer Read "List the data of agents" "List the newest snapshot and the conflicts of each \
@@ -183,61 +183,61 @@ crate::commands! {
         Observer Read "List snapshots" "List the snapshots of an agent's data on all computers."
         ["backup", "history", "conflict"];
     "data.files" data::files: ListDataFiles => FileListing,
-        Operator Read "List the files of a snapshot" "List one folder of a snapshot."
+        Admin Read "List the files of a snapshot" "List one folder of a snapshot."
         ["backup", "browse", "ls"];
     "data.diff" data::diff: DiffData => FileChanges,
-        Operator Read "Compare snapshots" "List the files that differ between two snapshots."
+        Admin Read "Compare snapshots" "List the files that differ between two snapshots."
         ["backup", "changes", "conflict"];
     "folder.list" data::list_folder: ListFolder => FolderListing,
-        Operator Read "List a folder" "List the files and folders in a folder of this computer."
+        Admin Read "List a folder" "List the files and folders in a folder of this computer."
         ["browse", "choose", "ls"], Remote;
     "data.get" data::download: DownloadData => WrittenSnapshot,
-        Operator T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
+        Admin T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
         computer." ["backup", "data", "save", "copy"];
     "data.put" data::put: PutData => SnapshotView,
-        Operator T1 "Put a folder into an agent" "Replace the files of an agent by a copy of a \
+        Admin T1 "Put a folder into an agent" "Replace the files of an agent by a copy of a \
         folder; the present files stay in the history." ["upload", "data", "replace"];
     "data.restore" data::restore: RestoreData => SnapshotView,
-        Operator T1 "Restore a snapshot" "Put back one path of a snapshot, or all its files; the \
+        Admin T1 "Restore a snapshot" "Put back one path of a snapshot, or all its files; the \
         present files stay in the history." ["backup", "data", "undelete", "undo", "file"];
     "data.edits" data::edits: ListEdits => Option<EditedFiles>,
-        Operator Read "List edited files" "List the edits in the original folders of a stack that it \
+        Admin Read "List edited files" "List the edits in the original folders of a stack that it \
         does not use yet." ["stack", "config", "changes"];
     "data.send" data::send: SendEdits => EditedFiles,
-        Operator T1 "Send edited files" "Restart a stack with the files that were edited in its \
+        Admin T1 "Send edited files" "Restart a stack with the files that were edited in its \
         original folders." ["stack", "config", "conflict"];
     "data.discard" data::discard: DiscardData => (),
-        Operator T1 "Discard a snapshot" "Delete the other side of a conflict, or the data of a \
+        Admin T1 "Discard a snapshot" "Delete the other side of a conflict, or the data of a \
         removed agent." ["data", "conflict", "space"];
     "data.accept_loss" data::accept_loss: AcceptDataLoss => DataWaitView,
-        Operator T1 "Start an agent without its newest data" "Start a waiting agent from the best \
+        Admin T1 "Start an agent without its newest data" "Start a waiting agent from the best \
         reachable snapshot, without later changes." ["lost", "waiting", "takeover"];
     "data.continue" data::continue_anyway: ContinueAnyway => Vec<covey_types::Name>,
-        Operator T1 "Continue anyway" "Start several waiting agents from their best reachable \
+        Admin T1 "Continue anyway" "Start several waiting agents from their best reachable \
         snapshots, without later changes." ["lost", "waiting", "takeover"];
     "data.set_unattended" data::set_unattended: SetUnattended => (),
-        Operator T1 "Continue without asking" "Let an agent, or the agents of a computer, continue \
+        Admin T1 "Continue without asking" "Let an agent, or the agents of a computer, continue \
         even if the last changes may be missing." ["unattended", "waiting", "failover"];
     "data.start" data::start: StartWithData => (),
-        Operator T0 "Begin with existing files" "Start a new agent whose data is a copy of a folder."
+        Admin T0 "Begin with existing files" "Start a new agent whose data is a copy of a folder."
         ["data", "folder", "migrate"];
     "data.mounts" mount::list: ListMounts => Vec<MountView>,
-        Operator Read "Show a stack's mounts" "Show which folders and volumes have history, a second \
+        Admin Read "Show a stack's mounts" "Show which folders and volumes have history, a second \
         computer and a backup." ["bind", "volume", "protection"];
     "data.disk" data::disk: GetSnapshotDisk => SnapshotDiskView,
-        Operator Read "Show the disk for snapshots" "Show where this computer keeps its snapshots, \
+        Admin Read "Show the disk for snapshots" "Show where this computer keeps its snapshots, \
         and how much space is free there." ["space", "storage", "folder"], Remote;
     "data.set_disk" data::set_disk: SetSnapshotDisk => (),
-        Operator T1 "Choose the disk for snapshots" "Move the snapshots of this computer to another \
+        Admin T1 "Choose the disk for snapshots" "Move the snapshots of this computer to another \
         disk, or give up a disk that is lost." ["space", "storage", "full", "folder"], Remote;
     "leftover.list" leftover::list: ListLeftovers => Vec<LeftoverView>,
-        Operator Read "List leftover files" "List the files that agents and jobs wrote, and that no \
+        Admin Read "List leftover files" "List the files that agents and jobs wrote, and that no \
         snapshot has." ["lost", "excluded", "results"];
     "leftover.get" leftover::download: DownloadLeftover => (),
-        Operator T0 "Download leftover files" "Write the files that an agent or a job left to a \
+        Admin T0 "Download leftover files" "Write the files that an agent or a job left to a \
         folder of this computer." ["recover", "lost", "results"];
     "leftover.remove" leftover::remove: RemoveLeftover => (),
-        Operator T1 "Delete leftover files" "Delete the files that an agent or a job left."
+        Admin T1 "Delete leftover files" "Delete the files that an agent or a job left."
         ["space", "excluded"];
 
     "task.submit" task::submit: SubmitTasks => TasksSubmitted,
@@ -255,7 +255,7 @@ crate::commands! {
     "task.cancel" task::cancel: CancelTasks => TasksCancelled,
         Worker T0 "Cancel tasks" "Cancel open tasks." ["abort", "stop", "job"] Caller => Programs;
     "job.run" job::run: RunJobs => TasksSubmitted,
-        Operator T0 "Run a job" "Run commands, each once on the least busy computer."
+        Admin T0 "Run a job" "Run commands, each once on the least busy computer."
         ["job", "execute", "batch", "remote", "ssh"] => Jobs;
     "job.get" job::get: GetJob => JobView,
         Observer Read "Show a job" "Show a command that a computer runs, and its result."
@@ -264,13 +264,13 @@ crate::commands! {
         Observer Read "List jobs" "List the commands that computers run or have run, newest first."
         ["run", "batch"];
     "job.output" job::output: GetJobOutput => JobOutputView,
-        Observer Read "Show the output of a job" "Show the end of the output of a job, also while the \
+        Worker Read "Show the output of a job" "Show the end of the output of a job, also while the \
         job runs." ["run", "log", "stdout"] => Jobs;
     "map.start" map::start: StartMap => MapStarted,
-        Operator T0 "Run a job with files" "Run a command once, or once for each file, and write \
+        Admin T0 "Run a job with files" "Run a command once, or once for each file, and write \
         the results to a folder of this computer." ["map", "convert", "many files", "parallel"];
     "map.preview" map::preview: PreviewMap => MapPreviewView,
-        Operator Read "Preview a job for many files" "Count the files, and list the first commands."
+        Admin Read "Preview a job for many files" "Count the files, and list the first commands."
         ["map", "dry run"];
     "map.list" map::list: ListMaps => Vec<MapView>,
         Observer Read "List maps and jobs" "List maps and single jobs with their progress."
@@ -279,13 +279,13 @@ crate::commands! {
         Observer Read "List the jobs of a map" "List the jobs of a map, failed ones first."
         ["batch", "failed"];
     "map.cancel" map::cancel: CancelMap => (),
-        Operator T0 "Cancel a job" "End a job, or all open jobs of a map; results so far are kept."
+        Admin T0 "Cancel a job" "End a job, or all open jobs of a map; results so far are kept."
         ["batch", "map", "abort", "stop"];
     "map.resume" map::resume: ResumeMap => (),
-        Operator T0 "Resume a job" "Run the failed and cancelled jobs of a map again."
+        Admin T0 "Resume a job" "Run the failed and cancelled jobs of a map again."
         ["batch", "map", "continue", "retry"];
     "map.repeat" map::repeat: RepeatMap => MapStarted,
-        Operator T0 "Run a job again" "Run an ended job again, with the same command and files."
+        Admin T0 "Run a job again" "Run an ended job again, with the same command and files."
         ["map", "rerun", "repeat"];
     "balancer.get" task::balancer: GetBalancer => BalancerView,
         Observer Read "Show the task balancer" "Show the task queues, their strategies, and the load \
@@ -294,7 +294,7 @@ crate::commands! {
         Observer Read "Preview a strategy" "Simulate a burst of tasks under the current loads, with \
         the current and another strategy." ["what if", "simulate", "compare"];
     "balancer.set" task::set: SetBalancer => (),
-        Operator T1 "Choose a strategy" "Choose how agents are selected for the tasks of one \
+        Admin T1 "Choose a strategy" "Choose how agents are selected for the tasks of one \
         queue, or of all." ["round robin", "least loaded", "power of two"];
 
     "node.list" views::nodes: ListNodes => Vec<NodeView>,
@@ -321,8 +321,8 @@ crate::commands! {
         Observer T0 "Confirm the code" "Confirm that the computer that this one asked to join shows \
         the same code." ["compare", "pair", "digits", "match"];
     "pairing.accept" pairing::accept: Accept => (),
-        Admin T0 "Accept a computer" "Accept a join request; by default the second computer \
-        becomes an admin, and others operators." ["admit", "pair", "allow"];
+        Admin T0 "Accept a computer" "Accept a join request; by default the computer \
+        becomes an admin." ["admit", "pair", "allow"];
     "pairing.refuse" pairing::refuse: Refuse => (),
         Admin T0 "Decline a computer" "Decline a join request." ["deny", "ignore", "reject"];
     "lobby.dial" pairing::dial: Dial => Dialled,
@@ -351,24 +351,24 @@ crate::commands! {
         Observer Read "Show an archive" "Show the settings, locks, counters, variables and more of a \
         former cluster." ["old cluster", "export"];
     "archive.replay" archive::replay: ReplayArchive => Replayed,
-        Operator T1 "Restore an archive" "Restore the contents of an archive that this cluster \
+        Admin T1 "Restore an archive" "Restore the contents of an archive that this cluster \
         lacks, and list conflicts." ["restore", "import", "merge", "conflict"];
 
     "member.revoke" node::revoke: RevokeMember => (),
         Admin T2 "Remove a member" "Remove a computer from the cluster for good."
         ["evict", "ban", "kick", "remove", "lost", "stolen", "theft"];
     "member.exposure" exposure::get: GetExposure => ExposureView,
-        Operator Read "Show what a lost computer held" "List the secrets, data, logs and admitted \
+        Admin Read "Show what a lost computer held" "List the secrets, data, logs and admitted \
         members of a computer, also after its removal." ["lost", "stolen", "theft"];
     "node.retirement" retirement::get: GetRetirement => RetirementView,
-        Operator Read "Preview a retirement" "List the agents, snapshots and duties that still depend \
+        Admin Read "Preview a retirement" "List the agents, snapshots and duties that still depend \
         on a computer." ["remove", "plan", "decommission"];
     "node.retire" retirement::retire: RetireNode => (),
-        Operator T2 "Retire a computer" "Move all agents and snapshots off a computer, and then \
+        Admin T2 "Retire a computer" "Move all agents and snapshots off a computer, and then \
         remove it from the cluster." ["remove", "sell", "replace", "decommission"];
     "member.role" node::set_role: SetRole => (),
         Admin T1 "Change the role of a member" "Change the permissions of a member."
-        ["admin", "operator", "worker", "observer", "promote", "demote", "permission"];
+        ["admin", "worker", "observer", "promote", "demote", "permission"];
     "succession.get" node::succession: GetSuccession => SuccessionView,
         Observer Read "Show the succession of admins" "List the computers that made themselves \
         admins, and those that have not confirmed it." ["lost", "last admin"];
@@ -388,10 +388,10 @@ crate::commands! {
         Observer Read "Preview the loss of a computer" "List the new computer of each agent if this \
         computer were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
     "node.drill" scheduling::drill: StartDrill => (),
-        Operator T1 "Test the failover of a computer" "Move its stacks to another computer, check \
+        Admin T1 "Test the failover of a computer" "Move its stacks to another computer, check \
         them there, and move them back." ["drill", "failover", "test", "rehearse"];
     "node.log" node::log: ReadNodeLog => Vec<String>,
-        Operator Read "Read a computer's log" "Read or search the newest log lines of a computer."
+        Admin Read "Read a computer's log" "Read or search the newest log lines of a computer."
         ["output", "stderr", "search", "debug"];
     "node.rename" node::rename: RenameNode => (),
         Observer T0 "Rename this computer" "Change the name of this computer." ["name"], Remote;
@@ -401,7 +401,7 @@ crate::commands! {
         ["tag", "constraint"], Remote;
     "node.programs" node::programs: SetPrograms => (),
         Observer T1 "Allow agents from other computers" "Choose between agents of this computer's \
-        user and agents of all operators." ["allow", "trust", "permission"], Remote;
+        user and agents of all admins." ["allow", "trust", "permission"], Remote;
     "node.allow_management" management::allow: AllowManagement => (),
         Observer T1 "Let admins manage this computer" "Let admins adopt stacks, choose folders and \
         change this computer from their own computers." ["remote", "server", "headless", "consent"];
@@ -428,28 +428,28 @@ crate::commands! {
         ["quit", "shutdown", "exit"];
 
     "node.cordon" scheduling::cordon: CordonNode => (),
-        Operator T1 "Close a computer to new agents" "Exclude a computer from new placements, or \
+        Admin T1 "Close a computer to new agents" "Exclude a computer from new placements, or \
         include it again."
         ["schedule", "maintenance", "cordon", "uncordon"];
     "node.drain" scheduling::drain: DrainNode => (),
-        Operator T1 "Move all agents off a computer" "Move all agents off a computer before a \
+        Admin T1 "Move all agents off a computer" "Move all agents off a computer before a \
         deadline."
         ["drain", "evacuate", "maintenance", "empty"];
     "node.wake" node::wake: WakeNode => (),
-        Operator T0 "Wake a computer" "Send a wake-up signal to a computer that sleeps or is off."
+        Admin T0 "Wake a computer" "Send a wake-up signal to a computer that sleeps or is off."
         ["lan", "magic packet", "sleep", "start", "boot", "power"];
     "placement.freeze" scheduling::freeze: FreezePlacement => (),
-        Operator T0 "Freeze placement" "Keep running agents on their computers, or resume \
+        Admin T0 "Freeze placement" "Keep running agents on their computers, or resume \
         placement."
         ["emergency", "stop", "halt", "hold", "moves", "unfreeze", "resume"];
     "rebalance.preview" scheduling::preview: PreviewRebalance => RebalancePreview,
         Observer Read "Preview a rebalance" "List the moves that would balance the cluster."
         ["plan", "even", "spread"];
     "rebalance.start" scheduling::start: StartRebalance => (),
-        Operator T1 "Start rebalancing" "Move agents as previewed, one per interval."
+        Admin T1 "Start rebalancing" "Move agents as previewed, one per interval."
         ["even", "balance"];
     "rebalance.steer" scheduling::steer: SteerRebalance => (),
-        Operator T0 "Control rebalancing" "Pause, resume or stop the current rebalance."
+        Admin T0 "Control rebalancing" "Pause, resume or stop the current rebalance."
         ["pause", "resume", "abort"];
     "rebalance.get" scheduling::status: GetRebalance => Option<PlanView>,
         Observer Read "Show rebalancing" "Show the moves of the current rebalance and their progress."
@@ -505,11 +505,11 @@ crate::commands! {
         computer."
         ["ls", "show", "statistics"];
     "namespace.set" group::set: SetNamespace => (),
-        Operator T1 "Choose the backend of a namespace" "Keep the names of a namespace local to \
+        Admin T1 "Choose the backend of a namespace" "Keep the names of a namespace local to \
         each computer, replicated, or unique by consensus."
         ["backend", "local", "replicated", "consensus", "exclusive"];
     "namespace.clean" group::clean: CleanNamespace => (),
-        Operator T2 "Clean up a namespace" "Remove every name and agent of a namespace, on every \
+        Admin T2 "Clean up a namespace" "Remove every name and agent of a namespace, on every \
         computer." ["delete", "remove", "purge", "clear"];
 
     "coordination.get" coordination::coordination: GetCoordination => CoordinationView,
@@ -535,7 +535,7 @@ crate::commands! {
         Worker T1 "Release a lock" "Release a lock, an election or a permit to the next in the \
         queue." ["unlock", "free", "resign"] Caller => Programs;
     "lease.revoke" coordination::revoke: RevokeLease => (),
-        Operator T1 "Revoke a lock" "Revoke the lease of a holder: its token is fenced, and the \
+        Admin T1 "Revoke a lock" "Revoke the lease of a holder: its token is fenced, and the \
         next in the queue follows." ["force", "unlock", "depose", "break", "evict"];
     "lease.watch" coordination::watch_lease: WatchLease => LockRead,
         Observer Read "Watch a lock" "Wait until a lock or an election has another holder."
@@ -544,7 +544,7 @@ crate::commands! {
         Worker T0 "Wait at a barrier" "Wait until all parties have arrived."
         ["rendezvous", "sync"] Caller => Programs;
     "barrier.break" coordination::break_barrier: BreakBarrier => (),
-        Operator T1 "Break a barrier" "Break a barrier, and notify all waiting parties."
+        Admin T1 "Break a barrier" "Break a barrier, and notify all waiting parties."
         ["cancel", "abort", "release"];
     "counter.add" coordination::add: AddToCounter => Counted,
         Worker T0 "Change a counter" "Add to a counter that loses no update."
@@ -576,7 +576,7 @@ crate::commands! {
         Observer Read "Read a decision" "Read the answer to a question."
         ["consensus", "decided"] Caller => Programs;
     "decision.reopen" coordination::reopen: ReopenDecision => (),
-        Operator T1 "Reopen a question" "Delete the answer, so that the question can be decided \
+        Admin T1 "Reopen a question" "Delete the answer, so that the question can be decided \
         again." ["delete", "forget"];
 
     "session.start" session::start: StartSession => SessionStarted,
@@ -600,10 +600,10 @@ crate::commands! {
         Worker T0 "Answer in a session" "Send a message to a session as an agent of this computer."
         ["vote", "ballot", "bid", "answer"] Caller => Agents;
     "session.cancel" session::cancel: CancelSession => (),
-        Operator T1 "Cancel a session" "Cancel a session without a result, and notify waiting \
+        Admin T1 "Cancel a session" "Cancel a session without a result, and notify waiting \
         callers." ["abort", "stop", "end"];
     "session.assess" session::assess: AssessParticipant => (),
-        Operator T0 "Rate a participant" "Rate an agent after a session; the rating determines \
+        Admin T0 "Rate a participant" "Rate an agent after a session; the rating determines \
         its later weights." ["feedback", "rate", "weight", "expertise"];
     "session.records" session::records: ListParticipantRecords => Vec<ParticipantRecordView>,
         Observer Read "List participants" "List how often each agent answered in time, agreed with \
@@ -616,7 +616,7 @@ crate::commands! {
         Observer Read "Show the settings" "List all settings with their values on this computer \
         and their authors." ["configuration", "options", "preferences"];
     "setting.change" setting::change: ChangeSettings => SettingsChanged,
-        Operator T1 "Change settings" "Set or unset settings for all computers or for one, without \
+        Admin T1 "Change settings" "Set or unset settings for all computers or for one, without \
         a restart." ["configure", "set", "unset", "tune"];
     "setting.override" setting::override_settings: OverrideSettings => (),
         Observer T0 "Change settings of this computer" "Change settings of this computer until \
@@ -629,13 +629,13 @@ crate::commands! {
         Observer Read "Compare versions of the settings" "List the differences between two versions."
         ["difference", "compare"];
     "setting.roll_back" setting::roll_back: RollBackSettings => SettingsChanged,
-        Operator T1 "Roll back the settings" "Restore all settings of an earlier version, in one \
+        Admin T1 "Roll back the settings" "Restore all settings of an earlier version, in one \
         step." ["undo", "restore", "revert"];
     "setting.reset" setting::reset: ResetSettings => SettingsChanged,
-        Operator T1 "Reset all settings" "Unset all settings of the cluster, in one step."
+        Admin T1 "Reset all settings" "Unset all settings of the cluster, in one step."
         ["defaults", "clear"];
     "setting.withdraw" setting::withdraw: WithdrawSetting => (),
-        Operator T0 "Withdraw a change of settings" "Withdraw a change that is queued until enough \
+        Admin T0 "Withdraw a change of settings" "Withdraw a change that is queued until enough \
         computers are reachable."
         ["cancel", "pending"];
 
@@ -644,10 +644,10 @@ crate::commands! {
         calls from this computer."
         ["circuit", "breaker", "bulkhead", "rate", "limit", "throttle", "quota"];
     "guard.reset" call_limits::reset: ResetGuard => GuardReset,
-        Operator T1 "Reset a circuit breaker" "Close the circuit breaker of one agent, or of all, \
+        Admin T1 "Reset a circuit breaker" "Close the circuit breaker of one agent, or of all, \
         on every computer." ["circuit", "breaker", "close"];
     "rate.reset" call_limits::reset_rate: ResetRate => (),
-        Operator T1 "Reset a rate limit" "Reset a rate limit on every computer, for one caller or \
+        Admin T1 "Reset a rate limit" "Reset a rate limit on every computer, for one caller or \
         for all." ["limit", "throttle", "quota", "refill"];
 
     "event.append" event::append: AppendEvents => EventsAppended,
@@ -709,7 +709,7 @@ crate::commands! {
         Observer Read "List kinds of auctions" "List the kinds of auctions with their rules and \
         options." ["market", "rules", "options"] Caller => Agents;
     "reservation.create" market::reserve: Reserve => Reserved,
-        Operator T0 "Reserve a computer" "Keep a computer or a model to yourself for a time."
+        Admin T0 "Reserve a computer" "Keep a computer or a model to yourself for a time."
         ["book", "gpu", "calendar", "share"];
     "reservation.release" market::release_reservation: ReleaseReservation => (),
         Worker T1 "Give up a reservation" "End a reservation of this computer's user."
@@ -783,31 +783,31 @@ crate::commands! {
         Observer Read "Show the token for Prometheus" "Show a token that reads only the metrics of \
         the cluster." ["prometheus", "grafana", "scrape"];
     "problem.dismiss" problem::dismiss: DismissProblem => (),
-        Operator T0 "Dismiss a problem" "Stop counting and notifying an open problem."
+        Admin T0 "Dismiss a problem" "Stop counting and notifying an open problem."
         ["acknowledge", "alert", "mute", "silence"];
     "problem.restore" problem::restore: RestoreProblem => (),
-        Operator T0 "Restore a problem" "Take back the dismissal of a problem." ["unmute"];
+        Admin T0 "Restore a problem" "Take back the dismissal of a problem." ["unmute"];
     "problem.rules" problem::rules: ListAlertRules => Vec<AlertRuleRow>,
         Observer Read "Show the limits for problems" "List the rules with their thresholds."
         ["alert", "threshold", "watch"];
     "problem.test" problem::test: TestAlertTargets => Vec<AlertTargetOutcome>,
-        Operator T0 "Test the notifications" "Send a test to every address of the setting \
+        Admin T0 "Test the notifications" "Send a test to every address of the setting \
         alerts.notify, and list each outcome." ["webhook", "ntfy", "mail", "notify", "alarm",
         "discord", "gotify"];
     "secret.set" secret::set: SetSecret => (),
-        Operator T0 "Set a secret" "Set or change a value that agents get as an environment \
+        Admin T0 "Set a secret" "Set or change a value that agents get as an environment \
         variable." ["token", "password", "key", "credentials"];
     "secret.share" secret::share: ShareSecret => (),
-        Operator T0 "Choose who reads a secret" "Choose the computers that can read a secret, and \
+        Admin T0 "Choose who reads a secret" "Choose the computers that can read a secret, and \
         run the agents that use it." ["readers", "token", "password", "access"];
     "secret.list" secret::list: ListSecrets => Vec<SecretView>,
         Observer Read "List secrets" "List all secrets without their values."
         ["token", "password", "key", "credentials"];
     "secret.revert" secret::revert: RevertSecret => (),
-        Operator T1 "Revert a secret" "Give a secret the value from before its last change."
+        Admin T1 "Revert a secret" "Give a secret the value from before its last change."
         ["undo", "previous", "token", "password"];
     "secret.remove" secret::remove: RemoveSecret => (),
-        Operator T1 "Remove a secret" "Remove a secret; running agents keep their variable."
+        Admin T1 "Remove a secret" "Remove a secret; running agents keep their variable."
         ["delete", "token", "password", "key"];
     "trace.list" trace::list: ListTraces => TraceList,
         Observer Read "List traces" "List the newest traced requests, with their duration and errors."
@@ -816,7 +816,7 @@ crate::commands! {
         Observer Read "Show a trace" "Show each step of a request, on all computers, with its time."
         ["request", "latency", "span", "slow"];
     "schedule.add" schedule::add: AddSchedule => ScheduleAdded,
-        Operator T0 "Add a schedule" "Run a command or a task at planned times, on one computer \
+        Admin T0 "Add a schedule" "Run a command or a task at planned times, on one computer \
         each time." ["cron", "timer", "nightly", "periodic", "job"];
     "schedule.preview" schedule::preview: PreviewSchedule => SchedulePreview,
         Observer Read "Preview a schedule" "List the next planned times of a cron line."
@@ -825,10 +825,10 @@ crate::commands! {
         Observer Read "List schedules" "List schedules with their next and latest runs."
         ["cron", "timer", "nightly", "periodic", "job"];
     "schedule.run" schedule::run: RunSchedule => ScheduleStarted,
-        Operator T0 "Run a schedule now" "Start the work of a schedule besides its planned times."
+        Admin T0 "Run a schedule now" "Start the work of a schedule besides its planned times."
         ["cron", "timer", "start", "trigger"];
     "schedule.remove" schedule::remove: RemoveSchedule => (),
-        Operator T1 "Remove a schedule" "Remove a schedule; its current run continues."
+        Admin T1 "Remove a schedule" "Remove a schedule; its current run continues."
         ["cron", "timer", "delete"];
     "person.ask" person::ask: AskPerson => QuestionView,
         Worker T0 "Ask people" "Ask people to approve, to choose or to fill in a form, and wait for \
@@ -861,7 +861,7 @@ crate::commands! {
         Admin T1 "Remove the certificate of the cluster" "End HTTPS with the certificate of the \
         cluster, also for paired devices." ["tls", "ssl", "authority", "off"];
     "https.add" https::add: AddCertificate => OwnCertificateView,
-        Operator T0 "Add your own certificate" "Serve HTTPS with a certificate that you have for a \
+        Admin T0 "Add your own certificate" "Serve HTTPS with a certificate that you have for a \
         host name." ["tls", "ssl", "pem", "renew"];
     "domain.service" domain_service::set: SetServiceAddress => ServiceAddressView,
         Admin T1 "Choose who reaches a service" "Open the name of a service under your domain to \
@@ -879,7 +879,7 @@ crate::commands! {
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \
         them after a failure." ["job", "steps", "pipeline", "saga", "graph"] Caller => Programs;
     "workflow.start_file" workflow::start_file: StartWorkflowFile => WorkflowStarted,
-        Operator T0 "Start a workflow from a file" "Start the workflow of a YAML or JSON file on \
+        Admin T0 "Start a workflow from a file" "Start the workflow of a YAML or JSON file on \
         this computer." ["job", "steps", "pipeline", "yaml"];
     "workflow.get" workflow::get: GetWorkflow => WorkflowView,
         Observer Read "Show a workflow" "Show the steps of a workflow and their progress."

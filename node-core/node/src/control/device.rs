@@ -78,6 +78,7 @@ const TARGET_POINTERS: [&str; 8] = [
 pub struct PairDevice {
     /// Name of the device, unique among those that this node lists.
     pub name: Name,
+    #[serde(deserialize_with = "super::pairing::granted_role")]
     pub role: DeviceRole,
     /// Name of the person who uses the device; default: none.
     #[ts(optional)]
@@ -347,7 +348,7 @@ pub(crate) async fn finish_pairing(
 /// A change is logged before it runs. Otherwise the device could close its connection at the right
 /// moment, and make the change without leaving a trace.
 pub(crate) async fn call_as_device(
-    mut control: Control,
+    control: Control,
     device: AdmittedDevice,
     command: &str,
     arguments: Value,
@@ -358,8 +359,7 @@ pub(crate) async fn call_as_device(
         record_event(&control, event).await;
     }
 
-    control.caller.device = Some(device.name);
-    control.call(command, arguments).await
+    device.restrict(control).call(command, arguments).await
 }
 
 /// Returns the event for a command of a device; `None` for a command that only reads.
@@ -424,24 +424,20 @@ pub fn check_device_command(role: DeviceRole, entry: &CommandEntry) -> ApiResult
     let command = entry.name;
 
     // Translate the role that a node needs for the command into the role that a device needs.
-    // `None` means that no device may execute the command.
     let least_role = match entry.role {
-        // The metrics token would stay valid after the device is revoked.
-        Role::Observer if command == "metrics.token" => None,
-        Role::Observer if entry.tier == ConfirmationLevel::Read => Some(DeviceRole::Observer),
-        // The remaining observer commands change the computer itself: its token, its devices or its
-        // membership. Like admin commands, they are off limits to devices.
-        Role::Observer | Role::Admin => None,
-        Role::Worker | Role::Operator if command.starts_with("exec.") => None,
-        Role::Worker | Role::Operator if RESPONDER_COMMANDS.contains(&command) => {
-            Some(DeviceRole::Responder)
-        }
+        _ if RESPONDER_COMMANDS.contains(&command) => DeviceRole::Responder,
+        // The metrics token would stay valid after the device is revoked, and an archive has whole
+        // specifications.
+        Role::Observer if matches!(command, "metrics.token" | "archive.get") => DeviceRole::Admin,
+        Role::Observer if entry.tier == ConfirmationLevel::Read => DeviceRole::Observer,
         // A responder can approve things, so it must be able to read what it approves.
-        Role::Worker if command == "session.subject" => Some(DeviceRole::Responder),
-        Role::Worker | Role::Operator => Some(DeviceRole::Operator),
+        Role::Worker if command == "session.subject" => DeviceRole::Responder,
+        // The remaining observer commands change the computer itself: its token, its devices or its
+        // membership.
+        Role::Observer | Role::Worker | Role::Admin => DeviceRole::Admin,
     };
 
-    if least_role.is_some_and(|least_role| role >= least_role) {
+    if role >= least_role {
         Ok(())
     } else {
         Err(ErrorCode::ForbiddenToDevice { title: entry.title.to_owned() }.into())
@@ -479,13 +475,16 @@ mod tests {
     }
 
     #[test]
-    fn each_role_adds_rights_and_none_controls_the_computer() {
-        let roles = [DeviceRole::Observer, DeviceRole::Responder, DeviceRole::Operator];
+    fn each_role_adds_rights_and_only_an_admin_controls_the_computer() {
+        let roles = [DeviceRole::Observer, DeviceRole::Responder, DeviceRole::Admin];
         let verdicts =
             |command| roles.map(|role| check_device_command(role, entry(command)).is_ok());
 
-        assert_eq!(verdicts("agent.logs"), [true; 3]);
-        assert_eq!(verdicts("metrics.token"), [false; 3]);
+        assert_eq!(verdicts("agent.list"), [true; 3]);
+        for command in ["agent.logs", "job.output", "archive.get"] {
+            assert_eq!(verdicts(command), [false, false, true], "{command}");
+        }
+        assert_eq!(verdicts("metrics.token"), [false, false, true]);
         assert_eq!(verdicts("session.subject"), [false, true, true]);
         for command in RESPONDER_COMMANDS {
             assert_eq!(verdicts(command), [false, true, true], "{command}");
@@ -497,10 +496,10 @@ mod tests {
         for command in
             ["token.replace", "demo.start", "device.pair", "invite.create", "cluster.leave"]
         {
-            assert_eq!(verdicts(command), [false; 3], "{command}");
+            assert_eq!(verdicts(command), [false, false, true], "{command}");
         }
         for command in ["exec.open", "exec.write", "exec.read", "exec.close"] {
-            assert_eq!(verdicts(command), [false; 3], "{command}");
+            assert_eq!(verdicts(command), [false, false, true], "{command}");
         }
     }
 

@@ -207,10 +207,19 @@ impl Control {
     ///
     /// # Errors
     ///
-    /// [`ErrorCode::UnknownTopic`] for an unknown topic or invalid `params`.
+    /// [`ErrorCode::UnknownTopic`] for an unknown topic or invalid `params`, and
+    /// [`ErrorCode::ForbiddenToDevice`] for a log.
     pub fn subscribe(&self, id: u64, topic: &str, params: Value) -> ApiResult<Subscription> {
         let topic = Topic::read(topic, params)?;
-        Ok(Subscription::new(self.node.clone(), id, topic))
+        if !self.caller.is_restricted_device() {
+            return Ok(Subscription::new(self.node.clone(), id, topic));
+        }
+
+        if matches!(topic, Topic::Logs { .. }) {
+            let title = self.entry("agent.logs")?.title.to_owned();
+            return Err(ErrorCode::ForbiddenToDevice { title }.into());
+        }
+        Ok(Subscription::new(self.node.clone(), id, topic).redacted())
     }
 
     /// Waits for a person's request to stop this node; the caller then stops the node.

@@ -4,15 +4,13 @@
 //! report tells a person which secrets and passwords to replace.
 
 use covey_cluster_logic::cluster_state::ClusterState;
-use covey_import::{ExistingAgent, PlainPasswords};
-use covey_node_logic::{Node, node::Exposure};
-use covey_os::task::spawn_blocking;
+use covey_node_logic::node::Exposure;
 use covey_types::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode};
-use crate::{observe::inspect::RemovalQuery, operations::contents};
+use crate::observe::inspect::RemovalQuery;
 
 /// Lists what a current or former member had access to, and which members don't know yet that it
 /// was removed.
@@ -27,9 +25,6 @@ pub struct GetExposure {
 pub struct ExposureView {
     /// What the member had access to, such as secrets.
     pub held: Exposure,
-    /// Unencrypted fields of agents and schedules that seem to hold a password, also in earlier
-    /// versions, such as `shop: cache.command`.
-    pub passwords: Vec<String>,
     /// Schedules that the member added. They stay after its removal.
     pub schedules: Vec<Name>,
     /// Members that have not confirmed that they know of the removal, and may still accept
@@ -39,19 +34,9 @@ pub struct ExposureView {
 
 pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<ExposureView> {
     let id = request.node;
-    let Some(mut held) = control.node.read(move |node| node.exposure(id)).await? else {
+    let Some(held) = control.node.read(move |node| node.exposure(id)).await? else {
         return Err(ErrorCode::UnknownNode { node: id }.into());
     };
-
-    // Every member stores the specifications, so whatever they contain in plain text is exposed.
-    let plain_text = plain_passwords(control).await?;
-    let passwords = plain_text.fields.into_iter().collect();
-
-    // A secret is exposed if its value occurs in such a text, or if the member was given it. The
-    // set lists each of them once, in order.
-    let mut exposed_secrets = plain_text.secrets;
-    exposed_secrets.extend(held.secrets);
-    held.secrets = exposed_secrets.into_iter().collect();
 
     // Losing the member may have cost the Raft group its majority. The report is still needed then,
     // so read the schedules from the local replica instead of waiting for the group.
@@ -66,7 +51,7 @@ pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<Ex
     } else {
         Vec::new()
     };
-    Ok(ExposureView { held, passwords, schedules, uninformed })
+    Ok(ExposureView { held, schedules, uninformed })
 }
 
 fn schedules_owned_by(state: &ClusterState, owner: NodeId) -> Vec<Name> {
@@ -76,23 +61,6 @@ fn schedules_owned_by(state: &ClusterState, owner: NodeId) -> Vec<Name> {
         .filter(|(_, schedule)| schedule.owner == owner)
         .map(|(name, _)| name.clone())
         .collect()
-}
-
-/// Searches all agents and schedules for unencrypted passwords.
-async fn plain_passwords(control: &Control) -> ApiResult<PlainPasswords> {
-    let mut contents = contents::read_all(&control.node).await?;
-
-    // Earlier versions of the agents are still on the disk, so they are searched too. Only the
-    // specification matters for the search; the other fields are placeholders.
-    for spec in control.node.read(Node::spec_history).await? {
-        contents
-            .agents
-            .push(ExistingAgent { spec, on: None, is_stopped: false });
-    }
-
-    spawn_blocking(move || contents.plain_passwords())
-        .await
-        .map_err(|error| ErrorCode::Unavailable { reason: error.to_string() }.into())
 }
 
 /// Returns the members that do not know of the removal of `removed`, or that do not respond.

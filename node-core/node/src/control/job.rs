@@ -181,6 +181,7 @@ pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<
         }
     }
 
+    control.caller.redact_jobs(&mut jobs).await?;
     Ok(jobs)
 }
 
@@ -198,6 +199,7 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
         view.reason = Some(reason);
     }
 
+    control.caller.redact_jobs(std::slice::from_mut(&mut view)).await?;
     Ok(view)
 }
 
@@ -228,10 +230,10 @@ async fn explain_wait(control: &Control, job: &JobView, queue: Queue) -> ApiResu
     let reason = if job.spec.secrets.is_empty() {
         "no computer may run it: check that a computer with Linux or macOS has the required \
          labels, accepts programs from other computers and can confine the job if it is confined, \
-         and that the job comes from an operator"
+         and that the job comes from an admin"
     } else {
-        "no computer may run it: check that the submitter and a computer that runs its \
-         programs may read its secrets, and check the labels"
+        "no computer may run it: check that a computer that runs its programs may read its \
+         secrets, and check the labels"
     };
     Ok(reason.to_owned())
 }

@@ -185,12 +185,16 @@ fn failed_preview(total: usize, problem: String) -> MapPreviewView {
 
 pub(super) async fn list(control: &Control, _: ListMaps) -> ApiResult<Vec<MapView>> {
     control.node.primitives().wait_for_group().await?;
-    Ok(control.node.parts.maps.list()?)
+    let mut maps = control.node.parts.maps.list()?;
+    control.caller.redact_jobs(&mut maps).await?;
+    Ok(maps)
 }
 
 pub(super) async fn items(control: &Control, request: ListMapItems) -> ApiResult<Vec<MapItemView>> {
     control.node.primitives().wait_for_group().await?;
-    Ok(control.node.parts.maps.items(request.map)?)
+    let mut items = control.node.parts.maps.items(request.map)?;
+    control.caller.redact_jobs(&mut items).await?;
+    Ok(items)
 }
 
 pub(super) async fn cancel(control: &Control, request: CancelMap) -> ApiResult<()> {

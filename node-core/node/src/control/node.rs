@@ -63,6 +63,7 @@ pub struct StopNode {
 #[serde(deny_unknown_fields)]
 pub struct SetRole {
     pub node: NodeId,
+    #[serde(deserialize_with = "super::pairing::granted_role")]
     pub role: Role,
 }
 

@@ -9,12 +9,15 @@ use std::time::Duration;
 use covey_node_logic::{Command, CommandOutcome, message::Refusal};
 use covey_os::clock;
 use covey_types::{ClusterId, DurationExt as _, NodeId, Wall, certificate::Role};
-use serde::{Deserialize, Serialize};
+use serde::{
+    Deserialize, Deserializer, Serialize,
+    de::{DeserializeOwned, Error as _},
+};
+use serde_json::Value;
 use ts_rs::TS;
 
 use super::{ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, dispatch::unexpected};
 use crate::{
-    Views,
     base::invite::{InviteLink, LinkError, to_short_address},
     operations::retire::drain,
 };
@@ -43,9 +46,8 @@ pub struct RequestJoin {
 #[serde(deny_unknown_fields)]
 pub struct Accept {
     pub node: NodeId,
-    /// Role of the new member; default
-    /// [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// Role of the new member; default admin.
+    #[serde(default, deserialize_with = "granted_role", skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub role: Option<Role>,
 }
@@ -75,10 +77,8 @@ pub struct Dialled {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct Invite {
-    /// Role of the new member; default
-    /// [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator
-    /// while another invite admits an admin. The default for a join key is worker.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// Role of the new member; default admin, or worker for a join key.
+    #[serde(default, deserialize_with = "granted_role", skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub role: Option<Role>,
     /// Lifetime in milliseconds: default ten minutes, or a day for a join key; at most
@@ -154,30 +154,22 @@ pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult
 }
 
 pub(super) async fn accept(control: &Control, request: Accept) -> ApiResult<()> {
-    let role = role_or_default(control, request.role).await?;
+    let role = request.role.unwrap_or(Role::Admin);
     control.execute(Command::Accept { node: request.node, role }).await
 }
 
-/// Returns the chosen role, or else the default role of a new member.
-async fn role_or_default(control: &Control, requested_role: Option<Role>) -> ApiResult<Role> {
-    match requested_role {
-        Some(role) => Ok(role),
-        None => Ok(control.view_now().await?.status.default_role),
+/// Deserializes the role that a request grants to a member or a device. Stored data may name the
+/// operator, which counts as admin; a request that names it must not grant more than it means to.
+pub(super) fn granted_role<'de, D: Deserializer<'de>, R: DeserializeOwned>(
+    deserializer: D,
+) -> Result<R, D::Error> {
+    let role = Value::deserialize(deserializer)?;
+    if role == "operator" {
+        return Err(D::Error::custom(
+            "there is no role operator: whoever runs programs is an admin",
+        ));
     }
-}
-
-/// Returns the default role of an invited node.
-///
-/// By default, only the second node of a cluster becomes an admin. If someone creates several
-/// invites before the first is used, each would look like the invite for the second node. So while
-/// an admin invite is open, further invites default to operator at most.
-fn default_invite_role(views: &Views) -> Role {
-    let invites_admin = views.pairing.invites.iter().any(|invite| invite.role == Role::Admin);
-    if invites_admin {
-        Role::Operator.min(views.status.default_role)
-    } else {
-        views.status.default_role
-    }
+    R::deserialize(role).map_err(D::Error::custom)
 }
 
 pub(super) async fn refuse(control: &Control, request: Refuse) -> ApiResult<()> {
@@ -201,7 +193,7 @@ pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<Invi
     let role = match request.role {
         Some(role) => role,
         None if reusable => Role::Worker,
-        None => default_invite_role(&*control.view_now().await?),
+        None => Role::Admin,
     };
     let outcome = control.command(Command::Invite { role, ttl, reusable }).await?;
     let CommandOutcome::Invite { key, id } = outcome else {

@@ -60,7 +60,7 @@ pub struct AskPerson {
     pub timeout_ms: Option<u64>,
     /// Only node whose user may answer; default: any.
     pub node: Option<NodeId>,
-    /// Minimum role that a node needs for its user to answer; default `operator`, or `worker` if
+    /// Minimum role that a node needs for its user to answer; default `admin`, or `worker` if
     /// `node` is given.
     pub role: Option<Role>,
     /// Idempotency key: a repeated request returns the answer to the first one.
@@ -160,7 +160,7 @@ pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
     }
 
     let answer = answer.to_string();
-    let device = control.caller.device.clone();
+    let device = control.caller.device.clone().map(|(name, _)| name);
     let command = QuestionCommand::Answer { question, role: plan.role, answer, device };
     let idempotency_key = None;
     group.propose(command, idempotency_key, DELIVERY_TIMEOUT).await?;
@@ -307,7 +307,7 @@ async fn build_plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPl
         return Err(ErrorCode::UnknownNode { node }.into());
     }
 
-    let default_role = if node.is_none() { Role::Operator } else { Role::Worker };
+    let default_role = if node.is_none() { Role::Admin } else { Role::Worker };
     Ok(QuestionPlan {
         text,
         form,

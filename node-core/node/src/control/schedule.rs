@@ -191,13 +191,15 @@ pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<S
     let group = control.node.primitives().wait_for_group().await?;
     let now = clock::wall();
 
-    Ok(group.read_tasks(|state| {
+    let mut views: Vec<ScheduleView> = group.read_tasks(|state| {
         state
             .schedules()
             .iter()
             .map(|(name, schedule)| view(name, schedule, state.tasks(), now))
             .collect()
-    }))
+    });
+    control.caller.redact_jobs(&mut views).await?;
+    Ok(views)
 }
 
 pub(super) async fn remove(control: &Control, request: RemoveSchedule) -> ApiResult<()> {

@@ -130,6 +130,14 @@ impl Subscription {
         Self { node, viewport, feed }
     }
 
+    /// Leaves the private parts of agents out of all frames.
+    pub(super) fn redacted(mut self) -> Self {
+        if let TopicFeed::Table(feed) = &mut self.feed {
+            feed.is_redacted = true;
+        }
+        self
+    }
+
     /// Returns the viewport; initially all rows are visible.
     #[must_use]
     pub fn viewport(&self) -> Viewport {

@@ -117,7 +117,7 @@ pub struct WaitForTasks {
     pub wait_ms: u64,
 }
 
-/// Cancels tasks of this node; with the role `operator`, also tasks of other nodes.
+/// Cancels tasks of this node; with the role `admin`, also tasks of other nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct CancelTasks {
@@ -158,8 +158,9 @@ pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<T
 }
 
 pub(super) async fn get(caller: &Caller, request: GetTask) -> ApiResult<TaskView> {
-    let view = caller.task_client.task(request.task).await?;
+    let mut view = caller.task_client.task(request.task).await?;
     check_access(caller, &view)?;
+    redact_jobs(caller, std::slice::from_mut(&mut view)).await?;
     Ok(view)
 }
 
@@ -169,10 +170,12 @@ pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<Tas
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
 
     control.node.primitives().wait_for_group().await?;
-    Ok(control
+    let mut page = control
         .caller
         .task_client
-        .list(&TaskFilter { queue, state, before, limit })?)
+        .list(&TaskFilter { queue, state, before, limit })?;
+    redact_jobs(&control.caller, &mut page.tasks).await?;
+    Ok(page)
 }
 
 pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<TasksWaited> {
@@ -180,12 +183,21 @@ pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<Ta
     let wait = wait_time("wait_ms", wait_ms, MAX_WAIT)?;
 
     let _waiting = caller.begin_wait();
-    let reply = caller.task_client.wait(check_task_count(tasks)?, wait).await?;
+    let mut reply = caller.task_client.wait(check_task_count(tasks)?, wait).await?;
     for view in &reply.tasks {
         check_access(caller, view)?;
     }
 
+    redact_jobs(caller, &mut reply.tasks).await?;
     Ok(reply)
+}
+
+/// Redacts the jobs among `views`. Tasks of agents do not wait for the check of the caller's role.
+async fn redact_jobs(caller: &Caller, views: &mut [TaskView]) -> ApiResult<()> {
+    if views.iter().any(|view| view.is_job) {
+        caller.redact_jobs(views).await?;
+    }
+    Ok(())
 }
 
 /// Checks that the caller may read a task. Only tasks that are jobs are restricted.

@@ -186,9 +186,9 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
     let start = WorkflowCommand::Start { name, plan: Box::new(WorkflowPlan { steps: plans }) };
     match caller.task_client.change_workflow(start, key).await {
         // This node's role was checked before, and is enough for a workflow of tasks. So if the
-        // leader refuses, it is because of the `run` steps, which need an operator.
+        // leader refuses, it is because of the `run` steps, which need an admin.
         Err(ProposeError::Forbidden) => {
-            Err(ErrorCode::Forbidden { required_role: Role::Operator }.into())
+            Err(ErrorCode::Forbidden { required_role: Role::Admin }.into())
         }
         result => Ok(result?),
     }

@@ -2,7 +2,7 @@
 //!
 //! A leftover is a set of files that an agent or a job wrote, and that no snapshot or result has.
 //! The host sets such files aside instead of deleting them. The queries of this module let an
-//! operator on any node list, fetch and delete them. The module also decides when the containers of
+//! admin on any node list, fetch and delete them. The module also decides when the containers of
 //! a stack that has ended here are removed, which turns their files into leftovers.
 
 use std::{
@@ -89,28 +89,28 @@ pub(crate) struct StashQuery(pub(crate) Name);
 
 impl PeerQuery for LeftoversQuery {
     const NAME: &'static str = "leftovers";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = Vec<LeftoverView>;
 }
 
 impl PeerQuery for StoreLeftoverQuery {
     const NAME: &'static str = "store_leftover";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = DISK_TIMEOUT;
     type Response = Result<ContentId, String>;
 }
 
 impl PeerQuery for RemoveLeftoverQuery {
     const NAME: &'static str = "remove_leftover";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = DISK_TIMEOUT;
     type Response = Result<(), String>;
 }
 
 impl PeerQuery for StashQuery {
     const NAME: &'static str = "stash";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = DISK_TIMEOUT;
     type Response = Result<(), String>;
 }

@@ -29,7 +29,7 @@ pub(crate) struct MountsQuery {
 
 impl PeerQuery for MountsQuery {
     const NAME: &'static str = "mounts";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     // A hard disk may have to spin up.
     const TIMEOUT: Duration = Duration::from_secs(10);
     type Response = Option<String>;

@@ -28,7 +28,7 @@ pub(crate) struct SnapshotQuery(pub(crate) Name);
 
 impl PeerQuery for SnapshotQuery {
     const NAME: &'static str = "snapshot";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     // The snapshot may read hundreds of gigabytes from a slow disk.
     const TIMEOUT: Duration = Duration::from_hours(1);
     type Response = Result<Option<Version>, String>;

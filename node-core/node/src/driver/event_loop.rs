@@ -297,8 +297,18 @@ impl Driver {
         let mut members = BTreeMap::new();
         let mut alive = BTreeSet::new();
         let mut suspect = BTreeSet::new();
+        let mut unchecked = BTreeSet::new();
+        let mut refused = BTreeSet::new();
         for (node, role, state) in self.node.members() {
             members.insert(node, role);
+            if self.node.refuses_version_of(node) {
+                refused.insert(node);
+                continue;
+            }
+
+            if node != me && !self.node.shares_log_with(node) {
+                unchecked.insert(node);
+            }
             if node != me && state.is_present() {
                 alive.insert(node);
             }
@@ -320,6 +330,8 @@ impl Driver {
             members,
             alive,
             suspect,
+            unchecked,
+            refused,
             portable: self.node.portable_members().collect(),
             founder: self.node.is_founder(),
             progress,

@@ -18,7 +18,7 @@ pub struct JoinPlan {
     pub cluster_name: String,
     /// Number of its other members, which continue without this node.
     pub others: u32,
-    /// Agents that this node's user started; kept if the node joins as an operator or admin,
+    /// Agents that this node's user started; kept if the node joins as an admin,
     /// otherwise archived.
     pub agents: Listed,
     /// Variables with scope `local`; kept.

@@ -38,14 +38,14 @@ impl TaskClient {
         Ok(())
     }
 
-    /// Cancels a workflow; only operators may cancel workflows that other nodes started.
+    /// Cancels a workflow; only admins may cancel workflows that other nodes started.
     ///
     /// # Errors
     ///
     /// See [`ProposeError`].
     pub async fn cancel_workflow(&self, name: Name) -> Result<(), ProposeError> {
         // `Withdraw` covers only a workflow that this node started. `Cancel` covers all, but needs
-        // an operator.
+        // an admin.
         let withdraw = WorkflowCommand::Withdraw { name: name.clone() };
         let Err(error) = self.change_workflow(withdraw, None).await else {
             return Ok(());

@@ -134,7 +134,7 @@ impl Certificates {
     /// certificate, unless it has expired.
     pub(crate) fn for_host(&self, host: &str, now: Wall) -> Option<&ServerCertificate> {
         let issued = self.issued.as_ref().filter(|issued| issued.covers(host));
-        // A panel's host name never gets an own certificate. Any operator can read that
+        // A panel's host name never gets an own certificate. Any admin can read that
         // certificate's key, and could use it to impersonate the panel.
         if is_reserved(host) {
             return issued;

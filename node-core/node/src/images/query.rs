@@ -44,7 +44,7 @@ pub(crate) enum ImageAction {
 
 impl PeerQuery for ImageQuery {
     const NAME: &'static str = "images";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     /// Enough for some gigabytes on a home connection.
     const TIMEOUT: Duration = Duration::from_mins(30);
     type Response = Result<ServiceImages, String>;

@@ -265,7 +265,7 @@ impl JobExecution {
             // The queue identifies the submitter only by a prefix of its id, so being a candidate
             // for the queue is not enough. We also check the role of the full id.
             let is_permitted =
-                !own_candidates.is_empty() && node.role_of(submitter) >= Some(Role::Operator);
+                !own_candidates.is_empty() && node.role_of(submitter) == Some(Role::Admin);
             if !is_permitted {
                 return None;
             }

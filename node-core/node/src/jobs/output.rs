@@ -61,7 +61,7 @@ pub(crate) struct JobOutputRequest {
 
 impl TunnelRequest for JobOutputRequest {
     const NAME: &'static str = "job_output";
-    const ROLE: Role = Role::Observer;
+    const ROLE: Role = Role::Worker;
 }
 
 /// Part of the output of a job.
@@ -96,8 +96,8 @@ pub(crate) enum JobOutputError {
     /// The output was sent with `***` in place of a secret that this node cannot decrypt.
     #[error("a secret in the output was masked")]
     Masked,
-    /// The output is stored as files, which no member sends to an observer.
-    #[error("an observer cannot fetch stored output")]
+    /// No member sends the output of a job to an observer.
+    #[error("an observer cannot read the output of a job")]
     Observer,
 }
 
@@ -203,6 +203,11 @@ impl Jobs {
         form: OutputForm,
         sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
+        let role = self.requests.read(|node| node.role_of(node.id())).await;
+        if matches!(role, Ok(Some(Role::Observer))) {
+            return Err(JobOutputError::Observer);
+        }
+
         // The sender moves into the future, so that `unseal` sees the end of the frames.
         let (sender, frames) = mpsc::channel(1);
         let read = Box::pin(async move { self.read_sealed(job, part, &sender).await });
@@ -400,11 +405,6 @@ impl Jobs {
         };
 
         if let Some(out) = result.out {
-            let role = self.requests.read(|node| node.role_of(node.id())).await;
-            if matches!(role, Ok(Some(Role::Observer))) {
-                return Err(JobOutputError::Observer);
-            }
-
             if part == OutputPart::End {
                 let missing = move |store: &ContentStore| missing_end_objects(store, out);
                 self.content.fetch_objects(out, &[result.node], missing).await?;

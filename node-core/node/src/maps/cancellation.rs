@@ -27,7 +27,7 @@ struct MapCancellation {
 
 impl TunnelRequest for MapCancellation {
     const NAME: &'static str = "map_cancellation";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
 }
 
 /// Serves the cancellations of other members.

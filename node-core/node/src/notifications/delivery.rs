@@ -35,7 +35,7 @@ pub(crate) enum DeliveryError {
     #[error(transparent)]
     Mail(#[from] MailError),
     /// This node cannot read the secret with the address or the password.
-    #[error("the stored address or password is missing, or only operators and admins can read it")]
+    #[error("the stored address or password is missing, or only admins can read it")]
     Secret,
     /// The address is no valid URL. The reason is left out, because it may quote a credential.
     #[error("the address is invalid")]

@@ -126,9 +126,9 @@ mod tests {
 
     #[test]
     fn question_links_to_a_panel_that_may_answer_it() {
-        let [worker, operator, unpaired] = [1, 2, 3].map(|byte| NodeId([byte; 32]));
+        let [worker, admin, unpaired] = [1, 2, 3].map(|byte| NodeId([byte; 32]));
         let panel = |node| PairedPanel::new(node, DeviceRole::Responder);
-        let panels = PairedPanels(vec![panel(worker), panel(operator)]);
+        let panels = PairedPanels(vec![panel(worker), panel(admin)]);
         let link = |role, node, session| {
             let question = QuestionView {
                 id: 7,
@@ -149,14 +149,14 @@ mod tests {
                 session,
             };
             panels.question_link(&question, |member| {
-                Some(if member == worker { Role::Worker } else { Role::Operator })
+                Some(if member == worker { Role::Worker } else { Role::Admin })
             })
         };
         let page = |node, rest: &str| format!("https://{}:4704/#/sessions{rest}", panel_host(node));
 
         assert_eq!(link(Role::Worker, None, None), Some(page(worker, "?question=7")));
-        assert_eq!(link(Role::Operator, None, Some(3)), Some(page(operator, "/3")));
-        assert_eq!(link(Role::Worker, Some(operator), Some(3)), Some(page(operator, "/3")));
+        assert_eq!(link(Role::Admin, None, Some(3)), Some(page(admin, "/3")));
+        assert_eq!(link(Role::Worker, Some(admin), Some(3)), Some(page(admin, "/3")));
         assert_eq!(link(Role::Worker, Some(unpaired), None), None);
     }
 

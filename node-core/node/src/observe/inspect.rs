@@ -27,7 +27,7 @@ use crate::{
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct LinksQuery;
 
-/// Query for the newest lines of a node's log, oldest first; for operators only.
+/// Query for the newest lines of a node's log, oldest first; for admins only.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct NodeLogQuery {
     /// Maximum number of lines.
@@ -65,7 +65,7 @@ pub(crate) struct RemovalQuery {
 
 impl PeerQuery for RemovalQuery {
     const NAME: &'static str = "removal";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = Duration::from_secs(2);
     type Response = bool;
 }
@@ -79,7 +79,7 @@ impl PeerQuery for LinksQuery {
 
 impl PeerQuery for NodeLogQuery {
     const NAME: &'static str = "node_log";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = Duration::from_secs(5);
     type Response = Vec<String>;
 }

@@ -63,7 +63,7 @@ struct Checklist {
 
 impl PeerQuery for PreflightQuery {
     const NAME: &'static str = "preflight";
-    const ROLE: Role = Role::Operator;
+    const ROLE: Role = Role::Admin;
     const TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_secs(1));
     type Response = Vec<String>;
 }
@@ -130,7 +130,7 @@ impl PreflightQuery {
 
         // A move is checked even for an agent that is down, which it would tie to the wrong node.
         if let (StartOccasion::Move, Some(target)) = (self.occasion, pin) {
-            return vec![(target, self)];
+            return Vec::from_iter(self.may_go_to(target, node).then_some((target, self)));
         }
 
         let new_pin = pin.filter(|_| pin != node.preferred_node(&self.agent));
@@ -156,9 +156,18 @@ impl PreflightQuery {
             } else {
                 StartOccasion::Move
             };
-            queries.push((target, Self { agent, occasion, ..self.clone() }));
+            if self.may_go_to(target, node) {
+                queries.push((target, Self { agent, occasion, ..self.clone() }));
+            }
         }
         queries
+    }
+
+    /// Returns `false` if the query has a draft that `member` may not read, and so would not run.
+    fn may_go_to(&self, member: NodeId, node: &Node) -> bool {
+        self.draft
+            .as_ref()
+            .is_none_or(|draft| node.may_read_spec(draft, member))
     }
 
     /// Makes all checks now, even if their last `results` are still valid. Returns `None` if this

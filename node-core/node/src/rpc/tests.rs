@@ -352,11 +352,11 @@ async fn observer_may_not_call() {
 #[tokio::test]
 async fn request_is_served_only_for_a_role_that_permits_it() {
     #[derive(serde::Serialize, serde::Deserialize)]
-    struct OperatorQuery;
+    struct AdminQuery;
 
-    impl PeerQuery for OperatorQuery {
-        const NAME: &'static str = "operator";
-        const ROLE: Role = Role::Operator;
+    impl PeerQuery for AdminQuery {
+        const NAME: &'static str = "admin";
+        const ROLE: Role = Role::Admin;
         const TIMEOUT: Duration = Duration::from_mins(1);
         type Response = bool;
     }
@@ -364,11 +364,10 @@ async fn request_is_served_only_for_a_role_that_permits_it() {
     let pair = Pair::new();
     pair.b.agents.run("echo", 1);
     pair.a.rpc.routes().set(name("echo"), Some(route(B, 1)));
-    pair.b.rpc.register(|_, OperatorQuery| std::future::ready(Some(true)));
+    pair.b.rpc.register(|_, AdminQuery| std::future::ready(Some(true)));
 
     for (role, expected) in [
         (Some(Role::Admin), [true, true, true]),
-        (Some(Role::Operator), [true, true, true]),
         (Some(Role::Worker), [true, true, false]),
         (Some(Role::Observer), [true, false, false]),
         (None, [false, false, false]),
@@ -378,13 +377,9 @@ async fn request_is_served_only_for_a_role_that_permits_it() {
             .rpc
             .set_roles(sender.into_iter().chain([(B, Role::Admin)]).collect());
 
-        let logs = pair
-            .a
-            .rpc
-            .logs(B, &name("echo"), 2, None, OperatorQuery::TIMEOUT)
-            .await;
+        let logs = pair.a.rpc.logs(B, &name("echo"), 2, None, AdminQuery::TIMEOUT).await;
         let reply = pair.a.rpc.call(call("echo", "echo")).await;
-        let response = pair.a.rpc.query(B, &OperatorQuery).await;
+        let response = pair.a.rpc.query(B, &AdminQuery).await;
 
         assert_eq!([logs.is_ok(), reply.is_ok(), response.is_some()], expected, "{role:?}");
     }

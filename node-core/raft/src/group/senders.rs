@@ -23,8 +23,12 @@ impl RaftGroup {
         request: &RaftRequest,
     ) -> bool {
         match request {
-            RaftRequest::Append(rpc) => self.may_lead(sender, Some(rpc.vote)),
-            RaftRequest::Install(rpc) => self.may_lead(sender, Some(rpc.vote)),
+            RaftRequest::Append(append) | RaftRequest::RedactedAppend { append, .. } => {
+                self.may_lead(sender, Some(append.vote))
+            }
+            RaftRequest::Install(chunk) | RaftRequest::RedactedInstall { chunk, .. } => {
+                self.may_lead(sender, Some(chunk.vote))
+            }
             RaftRequest::Vote(rpc) => self.may_lead(sender, Some(rpc.vote)),
             RaftRequest::PreVote { .. } | RaftRequest::TimeoutNow => self.may_lead(sender, None),
             // Only possible leaders may ask for our Raft id. An observer that learned the id of a

@@ -93,7 +93,7 @@ async fn new_link() -> (Arc<AckingTransport>, RaftPeer) {
     let loaded = LoadedLog { id: 7, vote: None, purged: Some(log_id(9)), entries, snapshot };
     let (disk, serve) = LogDisk::serve(NullStore, &loaded);
     drop(tokio::spawn(serve));
-    let mut links = RaftLinks { calls: Arc::clone(calls), disk };
+    let mut links = RaftLinks { calls: Arc::clone(calls), disk, redaction: None };
     let link = links.new_client(1, &RaftNode::from(id(1))).await;
     (transport, link)
 }

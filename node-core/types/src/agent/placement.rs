@@ -79,7 +79,7 @@ pub enum ProgramPolicy {
     /// Only programs started by this node's own user.
     #[default]
     Own,
-    /// Programs started by any operator or admin of the cluster.
+    /// Programs started by any admin of the cluster.
     Cluster,
     /// Programs of this node's own user; of other users only confined programs and containers that
     /// get no path of this computer.

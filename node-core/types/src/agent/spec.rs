@@ -73,6 +73,12 @@ pub struct AgentSpec {
     #[serde(default)]
     #[ts(as = "Option<Vec<String>>", optional)]
     pub probes: Vec<String>,
+    /// `true` if the command, the variables and the other private parts are left out, because the
+    /// reader may neither run nor edit the agent.
+    // The last field can be left out on the wire, so stored specifications keep their bytes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub redacted: bool,
 }
 
 fn default_replicas() -> u32 {
@@ -289,6 +295,7 @@ impl AgentSpec {
             data: None,
             mcp: None,
             probes: Vec::new(),
+            redacted: false,
         }
     }
 
@@ -298,6 +305,8 @@ impl AgentSpec {
     ///
     /// Returns the first violated rule.
     pub fn check(&self) -> Result<(), SpecError> {
+        let needs = "its command and variables, which only an admin's computer shows";
+        require(!self.redacted, "a redacted specification", needs)?;
         if self.class == PartitionClass::Exclusive && self.handoff.state {
             return Err(SpecError::ExclusiveHandOff);
         }

@@ -144,6 +144,8 @@ kinds! {
     FilesReplaced "files_replaced" Critical "replaced files";
     /// Containers that were replaced had written sizeable files outside of their volumes.
     FilesLeftBehind "files_left_behind" Warning "files that were left behind";
+    /// The version of a member could apply the Raft log differently from another member's.
+    VersionRefused "version_refused" Critical "an outdated version";
 }
 
 impl ProblemKind {

@@ -17,7 +17,7 @@ pub enum ReleaseReason {
     Released,
     /// Expired without renewal.
     Expired,
-    /// Revoked by an operator.
+    /// Revoked by an admin.
     Revoked,
 }
 
@@ -91,9 +91,9 @@ impl EventKind {
 pub enum BarrierOutcome {
     /// All parties arrived.
     Opened,
-    /// A waiting party left, or an operator broke the barrier.
+    /// A waiting party left, or an admin broke the barrier.
     Broken {
-        /// Party or operator that broke the barrier.
+        /// Party or admin that broke the barrier.
         by: LeaseHolder,
         cause: BarrierBreak,
     },
@@ -109,6 +109,6 @@ pub enum BarrierBreak {
     Left,
     /// The node of a party is down or has restarted.
     NodeLost,
-    /// An operator broke the barrier without waiting at it.
+    /// An admin broke the barrier without waiting at it.
     Interrupted,
 }

@@ -1,4 +1,4 @@
-//! Consent to the use of folders: a cancelled adoption, changes by other operators, a replaced disk,
+//! Consent to the use of folders: a cancelled adoption, changes by other admins, a replaced disk,
 //! and a replaced computer.
 
 use std::{fs, process::Command, thread, time::Duration};
@@ -127,7 +127,7 @@ fn adopt_with(Computer { node, .. }: &Computer, step: StackStep, action: impl Fn
     })
 }
 
-/// Adds a mount to the specification, as an operator on any computer can.
+/// Adds a mount to the specification, as an admin on any computer can.
 fn add_data_mount(Computer { node, .. }: &Computer, source: &str) {
     let mut spec = json!(node.request(&GetAgentSpec { name: "notes".parse().unwrap() }));
     spec["runtime"]["mounts"][source] = json!({ "class": "data", "reason": "own" });

@@ -54,14 +54,9 @@ impl World {
         let mut writes = Vec::new();
         let mut certificates = Vec::new();
         for (serial, machine) in (1..).zip(&world.machines) {
-            let role = if machine.index % 2 == 0 {
-                Role::Admin
-            } else {
-                Role::Operator
-            };
             let certificate = match machine.index {
                 0 => founder.clone(),
-                _ => founder.issue(&key, machine.id, role, serial, issued_at, None),
+                _ => founder.issue(&key, machine.id, Role::Admin, serial, issued_at, None),
             };
             let stamp = Stamp { wall: issued_at, counter: 0, node: world.id(0) };
             let value = SharedValue::Member(Arc::new(certificate.clone()));
@@ -82,6 +77,7 @@ impl World {
                 founded: issued_at,
                 whereabouts: covey_node_logic::records::Whereabouts::default(),
                 managed: false,
+                log_received: 0,
             });
         }
         world
@@ -108,7 +104,7 @@ impl World {
             if self.node(index).map(Node::cluster) == self.node(0).map(Node::cluster) {
                 continue;
             }
-            self.pair(index, 0, if index % 2 == 0 { Role::Admin } else { Role::Operator });
+            self.pair(index, 0, Role::Admin);
         }
         assert!(
             self.run_until(Self::PAIRING_TIMEOUT, Self::one_cluster),

@@ -106,7 +106,7 @@
     {/if}
     {#if !hasStarted}
       {#each namesWithData as name (name)}<PlanEdits {name} />{/each}
-      <PlanAccess bind:draft />
+      <PlanAccess {draft} />
       <PlanNotes notes={draft.plan?.notes ?? []} />
       {#if file.text !== undefined}
         <p class="quiet small">

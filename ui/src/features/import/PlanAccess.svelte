@@ -1,10 +1,10 @@
-<!-- @component Access that the agents of an import get, and the choice of their secrets. -->
+<!-- @component Access that the agents of an import get. -->
 <script lang="ts">
   import type { ImportDraft } from "./draft.svelte";
   import { accessText } from "./plan";
 
   type Props = { draft: ImportDraft };
-  let { draft = $bindable() }: Props = $props();
+  const { draft }: Props = $props();
 
   const rows = $derived(
     (draft.plan?.agents ?? []).flatMap(({ spec, access }) =>
@@ -20,16 +20,6 @@
       {#each rows as { agent, entry }, index (index)}
         <li>
           {draft.plan?.agents.length === 1 ? "" : `${agent}: `}{accessText(entry)}
-          {#if entry.kind === "variable" && (entry.is_secret || draft.plain[entry.name])}
-            {const name = $derived(entry.name)}
-            <label>
-              <input
-                type="checkbox"
-                bind:checked={() => !draft.plain[name], (on) => (draft.plain[name] = !on)}
-              />
-              Keep it secret
-            </label>
-          {/if}
         </li>
       {/each}
     </ul>
@@ -42,14 +32,5 @@
     color: var(--color-text-soft);
     font-size: var(--text-small);
     list-style: disc;
-  }
-
-  input {
-    vertical-align: middle;
-  }
-
-  label {
-    margin-left: var(--space-2);
-    white-space: nowrap;
   }
 </style>

@@ -30,12 +30,9 @@ test("notes name no command, and a field replaces its note", () => {
   expect(sentencesOf(plan, "changed")).toEqual(["db and web: healthcheck true: a connection"]);
 });
 
-test("access names the path, and the source and the readers of a variable", () => {
-  const variable = { kind: "variable", name: "KEY", source: ".env" } as const;
-
+test("access names the path, and the variable that the file reads", () => {
   expect(accessText({ kind: "path", path: "/etc", is_writable: false })).toBe("reads /etc");
-  expect(accessText({ ...variable, is_secret: true })).toBe("KEY from .env, as a secret");
-  expect(accessText({ ...variable, is_secret: false })).toMatch(/every computer can read$/);
+  expect(accessText({ kind: "variable", name: "KEY" })).toBe("the variable KEY that you supply");
 });
 
 test("summary tells a first start from a change and from no change", () => {

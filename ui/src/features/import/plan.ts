@@ -101,11 +101,8 @@ export function accessText(access: ImportAccess): string {
       return access.name;
     case "secret":
       return `the secret ${access.name}`;
-    case "variable": {
-      const source = access.source === null ? "" : ` from ${access.source}`;
-      const storage = access.is_secret ? "as a secret" : "which every computer can read";
-      return `${access.name}${source}, ${storage}`;
-    }
+    case "variable":
+      return `the variable ${access.name} that you supply`;
   }
 }
 

@@ -112,12 +112,9 @@
       <section>
         <h3>Settings, jobs and events</h3>
         <p class="quiet">
-          All of them, and the commands and labels of all agents.
+          All of them, and the commands and labels of all agents, unless it was only an observer.
           {#if held.variables.length > 0}
             Change passwords in the variables of {list(held.variables)}.
-          {/if}
-          {#if view.passwords.length > 0}
-            These fields aren't encrypted, and seem to hold a password: {list(view.passwords)}.
           {/if}
         </p>
       </section>

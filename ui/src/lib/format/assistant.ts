@@ -25,7 +25,7 @@ export const ACCESS_OPTIONS = {
   },
   change: {
     label: "Read and change",
-    hint: "The assistant also starts and stops agents, and runs any command on your computers. Choose this only if it asks before it acts.",
+    hint: "The assistant also starts and stops agents, and runs any command on your computers. That gives it all your rights. Choose this only if it asks before it acts.",
   },
 } as const satisfies Record<McpAccess, unknown>;
 

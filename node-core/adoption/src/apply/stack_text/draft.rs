@@ -44,8 +44,6 @@ pub struct StackDraft {
     pub variables: Option<Vec<StackVariable>>,
     /// Further profiles of services to include.
     pub profiles: Option<Vec<String>>,
-    /// Further names of variables that do not become secrets.
-    pub plain: Option<Vec<String>>,
     /// Classes that the user has chosen for mounts, by source.
     pub mounts: Option<BTreeMap<String, MountClass>>,
     /// `true` undoes the changes that were made outside the text; default `false`.
@@ -101,6 +99,7 @@ pub(crate) async fn plan(
         Err(error) => return Ok(Err(error)),
     };
 
+    comparison::keep_secrets(node, &mut plan).await?;
     let mut contents = comparison::read_for(node, &plan).await?;
     if draft.base == DraftBase::Empty || draft.reset == Some(true) {
         // Discard the outside changes. They are found by comparing the stack with its stored text,
@@ -281,7 +280,6 @@ fn edit(text: &mut StackSources, draft: &StackDraft) {
     }
 
     text.profiles.extend(draft.profiles.iter().flatten().cloned());
-    text.plain.extend(draft.plain.iter().flatten().cloned());
 
     // A pasted `.env` must win over the values kept from the existing stack. So take those values
     // out, and put back only the ones for variables that are still unset.

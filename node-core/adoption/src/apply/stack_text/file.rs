@@ -68,7 +68,7 @@ pub(crate) async fn compare_file(
 ) -> Result<Vec<FileDiff>, StackTextError> {
     let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
     let on_disk = stack.on_disk(node).await?;
-    Ok(on_disk.diff(&stack.sources, &stack.spec))
+    Ok(on_disk.diff(&stack.sources, &[&stack.spec]))
 }
 
 /// Writes a stack's stored text to its files. `seen` is the diff that the user has approved; if
@@ -80,7 +80,7 @@ pub(crate) async fn save_file(
 ) -> Result<(), StackTextError> {
     let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
     let on_disk = stack.on_disk(node).await?;
-    if on_disk.diff(&stack.sources, &stack.spec) != seen {
+    if on_disk.diff(&stack.sources, &[&stack.spec]) != seen {
         return Err(StackTextError::Outdated(name.clone()));
     }
 

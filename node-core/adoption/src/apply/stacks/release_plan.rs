@@ -220,7 +220,7 @@ impl ReleasePlan {
             file.text = stack_text::read_file(node, path).await?;
         }
 
-        let diffs = on_disk.diff(&stack.sources, &stack.spec);
+        let diffs = on_disk.diff(&stack.sources, &[&stack.spec]);
         self.files = stack.sources.files_to_write();
         self.files
             .retain(|path, _| diffs.iter().any(|diff| diff.name == stack.sources.label(path)));

@@ -16,7 +16,7 @@ pub(crate) struct PlacementArgs {
     /// Run only on computers with this label: `room=lab`, or `gpu` for any value
     #[arg(long, value_name = "LABEL[=VALUE]")]
     needs: Vec<String>,
-    /// Other computers that may store the agent's data and log. Default: all operators and admins
+    /// Other computers that may store the agent's data and log. Default: all admins
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     pub(crate) keepers: Vec<String>,
     /// Run several copies, named NAME.1, NAME.2 and so on

@@ -15,7 +15,7 @@ use crate::market::Auctions;
 /// Command about reservations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReservationCommand {
-    /// Reserves the parts of a span that nobody holds, and contests the others; for operators.
+    /// Reserves the parts of a span that nobody holds, and contests the others; for admins.
     Reserve(ReservationRequest),
     /// Reports whether the target is available right now; proposed by the steward. Applying a
     /// report also closes overdue contests, and ends the reservation if its time is over.
@@ -23,7 +23,7 @@ pub enum ReservationCommand {
     /// Ends a reservation at its holder's request. If it has a price, the remaining time costs
     /// half.
     Release { reservation: u64 },
-    /// Ends the reservation of a holder that has left the cluster; for operators. The proposing
+    /// Ends the reservation of a holder that has left the cluster; for admins. The proposing
     /// node checks the membership.
     Cancel { reservation: u64 },
 }

@@ -68,7 +68,7 @@ impl Evaluation<'_> {
 
         let conflict = self.lineage.conflicts().find(|tip| tip.version == *version)?;
         let edits = conflict.precedence.edits?;
-        if edits.is_undone && self.view.roster.role(self.me)? >= Role::Operator {
+        if edits.is_undone && self.view.roster.role(self.me)? == Role::Admin {
             // A later evaluation releases the folder, or tries again if the discard has failed.
             let _ = DataService::discard(self.me, self.name.clone(), conflict.id(), self.view, out);
         }

@@ -3,11 +3,8 @@
 use std::sync::Arc;
 
 use covey_types::{
-    account::Account,
     certificate::{Certificate, Role},
     hlc::Stamp,
-    ids::Name,
-    model_key::ModelKeyId,
     time::Wall,
 };
 use ed25519_dalek::SigningKey;
@@ -16,7 +13,7 @@ use super::watcher::{ME, Watcher, peer};
 use crate::{
     gossip::shared::SharedValues,
     membership::Roster,
-    records::{InviteId, InviteRecord, ModelKeyRecord, SharedKey, SharedValue},
+    records::{InviteId, InviteRecord, SharedKey, SharedValue},
 };
 
 #[test]
@@ -76,21 +73,6 @@ fn member_counts_only_its_own_usage_of_keys() {
 
     assert!(roster.permits(&SharedKey::ModelKeyUsage(ME), stamp, &usage));
     assert!(!roster.permits(&SharedKey::ModelKeyUsage(peer(1)), stamp, &usage));
-}
-
-#[test]
-fn only_an_admin_writes_a_key_for_the_account_of_another_owner() {
-    let mut roster = roster_of(1);
-    let name = Name::new("phone").unwrap();
-    let record = ModelKeyRecord { name, hash: [1; 32], account: Account::Owner(ME) };
-    let key = SharedKey::ModelKey(ModelKeyId::of(&record.hash));
-    let stamp_of = |node| Stamp { wall: Wall(4), counter: 0, node };
-    assert_eq!([ME, peer(1)].map(|node| record.required_role(node)), [Role::Operator, Role::Admin]);
-
-    let value = SharedValue::ModelKey(Arc::new(record));
-
-    assert!(roster.permits(&key, stamp_of(ME), &value));
-    assert!(!roster.permits(&key, stamp_of(peer(1)), &value));
 }
 
 #[test]

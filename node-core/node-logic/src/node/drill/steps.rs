@@ -23,7 +23,7 @@ use crate::{
 const STAY: Duration = Duration::from_secs(30);
 /// Time for the copy and the stop of a stack, in addition to its start timeout.
 const MOVE_MARGIN: Duration = Duration::from_mins(5);
-/// Duration of a phase from which every operator takes the next step.
+/// Duration of a phase from which every admin takes the next step.
 const STALL_TIME: Duration = Duration::from_mins(15);
 
 /// State of a stack on its way to a node.
@@ -74,17 +74,17 @@ impl Node {
             return false;
         }
 
-        let operators = self
+        let admins = self
             .roster
             .iter()
-            .filter(|(node, role)| *role >= Role::Operator && self.membership.is_present(*node));
-        let conductor = operators
+            .filter(|(node, role)| *role == Role::Admin && self.membership.is_present(*node));
+        let conductor = admins
             .map(|(node, _)| node)
             .max_by_key(|node| (*node == drill.by, *node));
 
         // The conductor may be online, but unable to write.
         let is_overdue = self.now.wall.since(drill.since) > STALL_TIME
-            && self.roster.role(self.me) >= Some(Role::Operator);
+            && self.roster.role(self.me) == Some(Role::Admin);
         let is_responsible = conductor == Some(self.me) || is_overdue;
         is_responsible && self.read_only.is_none() && !self.has_lost_network()
     }

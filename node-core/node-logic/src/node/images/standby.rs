@@ -118,7 +118,7 @@ impl Node {
 
         let mut sources = Vec::new();
         for (node, role) in self.roster.iter() {
-            if node == self.me || role < Role::Operator || !self.membership.is_present(node) {
+            if node == self.me || role < Role::Admin || !self.membership.is_present(node) {
                 continue;
             }
             if summary_of(&self.gossip, node).is_some_and(|other| other.arch == own.arch) {

@@ -271,7 +271,7 @@ impl Node {
         };
 
         let gains_no_rights = self.roster.role(owner) == Some(Role::Admin);
-        let host_may_update = self.roster.role(host) >= Some(Role::Operator);
+        let host_may_update = self.roster.role(host) == Some(Role::Admin);
         let is_at_home = project.home.is_none_or(|home| home == host);
         if gains_no_rights && host_may_update && is_at_home {
             Some(host)

@@ -92,6 +92,7 @@ impl Node {
             breaches: Vec::new(),
             deliveries: Deliveries::default(),
             secrets: Secrets::new(me),
+            spec_review: crate::node::private_specs::SpecReview::new(),
             events,
             out,
             now,
@@ -127,6 +128,7 @@ impl Node {
         if first_start {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
+        self.membership.log = self.log_version();
 
         // The disk also holds writes that are invalid because their author's rights were revoked.
         // They have to be filtered out again after every start.

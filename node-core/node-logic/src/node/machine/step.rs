@@ -200,6 +200,7 @@ impl Node {
         self.migration.on_internal_event(now, &event, view, &mut self.out);
         self.crdt.on_internal_event(now, &event, &self.gossip, &mut self.out);
         self.secrets.on_internal_event(&event);
+        self.spec_review.on_internal_event(&event);
         RoutePublisher::on_internal_event(&event, &mut self.out);
     }
 

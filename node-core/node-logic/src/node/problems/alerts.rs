@@ -135,15 +135,15 @@ impl Node {
 
     /// Returns `true` if this node is the steward of alerts and notifications.
     ///
-    /// Operators come first, because they can read the credentials for sending notifications. Next,
+    /// Admins come first, because they can read the credentials for sending notifications. Next,
     /// computers that stay at home are preferred. Ties are broken by a hash, so all nodes agree.
     pub(super) fn is_alert_steward(&self) -> bool {
         let mut by_rank: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
         for (node, role) in self.roster.iter() {
             if role >= Role::Worker && self.membership.is_present(node) {
-                let is_operator = role >= Role::Operator;
+                let is_admin = role == Role::Admin;
                 let stays_at_home = !self.local_view().is_portable(node);
-                by_rank.entry((is_operator, stays_at_home)).or_default().push(node);
+                by_rank.entry((is_admin, stays_at_home)).or_default().push(node);
             }
         }
 

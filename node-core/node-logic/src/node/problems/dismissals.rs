@@ -96,7 +96,7 @@ impl Node {
     /// Deletes this node's dismissals of problems that have ended, so that a notice shows again
     /// when it recurs.
     pub(super) fn delete_spent_dismissals(&mut self, problems: &[ProblemView]) {
-        if self.roster.role(self.me) < Some(Role::Operator) {
+        if self.roster.role(self.me) < Some(Role::Admin) {
             return;
         }
 

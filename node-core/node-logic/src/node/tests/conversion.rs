@@ -71,7 +71,7 @@ fn checkpoint_of_a_removed_agent_is_deleted() {
 
 #[test]
 fn absent_member_is_awaited_until_a_person_accepts_the_loss() {
-    let mut node = upgraded(with_agent(PartitionClass::Witnessed), &[Role::Operator]);
+    let mut node = upgraded(with_agent(PartitionClass::Witnessed), &[Role::Admin]);
     node.run_for_ms(RETURN_MS);
     assert_eq!((imports(&node), node.started.len()), (vec![], 0));
     let problems = node.node.problems();
@@ -85,7 +85,7 @@ fn absent_member_is_awaited_until_a_person_accepts_the_loss() {
 
 #[test]
 fn old_member_gets_a_fence_that_reports_no_disk() {
-    let mut node = upgraded(with_agent(PartitionClass::AnyPartition), &[Role::Operator]);
+    let mut node = upgraded(with_agent(PartitionClass::AnyPartition), &[Role::Admin]);
 
     node.run_for_ms(RETURN_MS);
 

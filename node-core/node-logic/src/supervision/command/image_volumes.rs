@@ -31,7 +31,7 @@ impl Supervision {
         let gossip = view.gossip;
         let is_waiting = status_of(gossip, host, name)
             .is_some_and(|status| status.needs_data_folder && status.phase == AgentPhase::Starting);
-        let may_write = self.is_settled() && view.roster.role(me) >= Some(Role::Operator);
+        let may_write = self.is_settled() && view.roster.role(me) == Some(Role::Admin);
         if !is_waiting || !may_write {
             return;
         }

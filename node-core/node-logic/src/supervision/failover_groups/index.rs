@@ -370,7 +370,7 @@ impl Member {
                 .any(ProjectService::is_database)
                 .then(|| project.own_hosts()),
             named_hosts: project.named_hosts(no_secrets),
-            has_secret_address: project.has_secret_address(),
+            has_secret_address: spec.redacted || project.has_secret_address(),
             entry: Entry::of(project),
             networks: project
                 .used_networks()

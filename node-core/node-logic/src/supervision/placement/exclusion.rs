@@ -26,7 +26,7 @@ pub enum Exclusion {
     /// Observers host no agents.
     #[error("observers don't run agents")]
     Observer,
-    /// An operator cordoned the node.
+    /// An admin cordoned the node.
     #[error("accepts no new agents")]
     Cordoned,
     /// The node hosts as many agents as its owner allows.
@@ -99,9 +99,6 @@ pub enum Exclusion {
     /// The node may not read a secret of the agent.
     #[error("may not read the secret {0}")]
     Secret(SecretName),
-    /// The owner of the agent may not read one of its secrets.
-    #[error("the computer that started the agent may not read the secret {0}")]
-    SecretOfOwner(SecretName),
     /// The agent keeps data or state, and its owner does not trust the node with them.
     #[error("is not among the computers that may keep the agent's data")]
     NoKeeper,
@@ -199,9 +196,6 @@ pub fn exclusions(
     {
         violations.push(Exclusion::Secret(secret.clone()));
     }
-    if let Some(secret) = spec.secrets.iter().find(|name| rights.denies_use(name, intent.owner)) {
-        violations.push(Exclusion::SecretOfOwner(secret.clone()));
-    }
 
     violations
 }
@@ -256,9 +250,9 @@ pub fn is_permitted(
         ProgramPolicy::Own => false,
         // We validate the specification again, because a compromised node could have skipped that.
         // An invalid one can escape the isolation, for example with a relative volume path, or by
-        // writing files through symbolic links.
+        // writing files through symbolic links. A redacted one is never started.
         ProgramPolicy::Confined => {
-            spec.runtime.isolation() == Isolation::Full && spec.check().is_ok()
+            spec.runtime.isolation() == Isolation::Full && (spec.redacted || spec.check().is_ok())
         }
         ProgramPolicy::Cluster => true,
     }

@@ -3,7 +3,7 @@
 //! The owner of a secret chooses its *audience*, the members that may read it. Placement uses these
 //! rights to keep an agent off the nodes that cannot read its secrets.
 
-use covey_types::{audience::Audience, certificate::Role, ids::NodeId, secret::SecretName};
+use covey_types::{audience::Audience, ids::NodeId, secret::SecretName};
 
 use crate::{
     gossip::shared::SharedValues,
@@ -50,14 +50,5 @@ impl<'a> SecretRights<'a> {
             // Until the audience has arrived, only a node without a role can be ruled out.
             None => role.is_none(),
         }
-    }
-
-    /// Returns `true` if programs that the user of `node` submits must not get a secret.
-    ///
-    /// An operator who may not read a secret could otherwise start a program that prints it. Admins
-    /// are exempt, because they can make themselves readers anyway.
-    #[must_use]
-    pub fn denies_use(self, name: &SecretName, node: NodeId) -> bool {
-        self.roster.role(node) == Some(Role::Operator) && self.denies_reading(name, node)
     }
 }

@@ -1,6 +1,6 @@
 //! Questions that agents put to people.
 //!
-//! A question is stored in the cluster state, so that an operator can answer it at any node.
+//! A question is stored in the cluster state, so that an admin can answer it at any node.
 
 use covey_cluster_logic::questions::QuestionPlan;
 use covey_os::task::TaskSet;
@@ -23,7 +23,7 @@ struct QuestionWithdrawal<'a> {
     question: Option<(ClusterId, u64)>,
 }
 
-/// Asks operators and admins, and returns the answer as JSON; `None` without an answer. Dropping
+/// Asks admins, and returns the answer as JSON; `None` without an answer. Dropping
 /// the future withdraws the question, by a task in `tasks`.
 pub(super) async fn ask(
     user: &Caller,
@@ -37,7 +37,7 @@ pub(super) async fn ask(
         text,
         form,
         agent: Some(agent),
-        role: Role::Operator,
+        role: Role::Admin,
         node: None,
         timeout_ms,
         default: None,

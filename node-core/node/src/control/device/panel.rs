@@ -117,6 +117,12 @@ impl DevicePanel {
 }
 
 impl AdmittedDevice {
+    /// Returns `control` with this device as its caller.
+    pub(crate) fn restrict(&self, mut control: Control) -> Control {
+        control.caller.device = Some((self.name.clone(), self.role));
+        control
+    }
+
     /// Waits until this node no longer admits the device, and returns the reason.
     pub(crate) async fn access_ended(&self, control: &Control) -> ApiError {
         let https = &control.node.parts.https;

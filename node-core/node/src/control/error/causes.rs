@@ -245,7 +245,10 @@ impl From<RecoveryError> for ApiError {
         let cause = match error {
             RecoveryError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
             RecoveryError::Store(error) => generation_error(&error),
-            RecoveryError::HasQuorum | RecoveryError::Outside | RecoveryError::LongerLog { .. } => {
+            RecoveryError::HasQuorum
+            | RecoveryError::Outside
+            | RecoveryError::VersionRefused
+            | RecoveryError::LongerLog { .. } => {
                 ErrorCode::RecoveryImpossible { reason: error.to_string() }
             }
         };

@@ -38,7 +38,7 @@ async fn lower_role_is_refused_also_if_its_software_lies() {
     let server = site.start("server").await;
     agree(&server, true).await;
 
-    for role in ["operator", "worker"] {
+    for role in ["worker", "observer"] {
         let member = site.start(role).await;
         join(&member, &server, role).await;
 
@@ -83,7 +83,7 @@ async fn request_that_was_held_back_fails_after_a_withdrawal() {
 
 #[tokio::test]
 async fn former_admin_cannot_finish_or_repeat_a_request() {
-    let demotion = ("member.role", json!({ "role": "operator" }));
+    let demotion = ("member.role", json!({ "role": "worker" }));
     let removal = ("member.revoke", json!({ "lost": true, "force": true }));
     for (command, mut arguments) in [demotion, removal] {
         let site = Site::new();
@@ -105,25 +105,28 @@ async fn former_admin_cannot_finish_or_repeat_a_request() {
 }
 
 #[tokio::test]
-async fn paired_device_manages_no_computer() {
+async fn only_a_device_with_all_rights_manages_a_computer() {
     let site = Site::new();
     let (desktop, server) = Box::pin(pair(&site, "admin")).await;
     agree(&server, true).await;
     eventually(&desktop, async || desktop.managed_nodes().await.ok()?.pop()).await;
     let mut phone = desktop.clone();
-    phone.caller.device = Some("phone".parse().unwrap());
+    phone.caller.device = Some(("phone".parse().unwrap(), DeviceRole::Responder));
 
     assert_eq!(phone.managed_nodes().await.unwrap(), []);
     assert!(rename(&phone, &server, "phone").await.is_err());
     assert_eq!(name_of(&server).await, "server");
+
+    phone.caller.device = Some(("phone".parse().unwrap(), DeviceRole::Admin));
+    assert_eq!(rename(&phone, &server, "phone").await, Ok(()));
 }
 
 #[test]
-fn devices_and_programs_neither_manage_nor_give_the_consent() {
+fn responders_and_programs_neither_manage_nor_give_the_consent() {
     for name in ["node.manage", "node.allow_management"] {
         let entry = COMMANDS.iter().find(|entry| entry.name == name).unwrap();
 
-        assert!(check_device_command(DeviceRole::Operator, entry).is_err());
+        assert!(check_device_command(DeviceRole::Responder, entry).is_err());
         assert_eq!(entry.programs, ProgramAccess::People);
     }
 }
@@ -135,7 +138,7 @@ async fn consent_lasts_through_the_pairing_and_ends_with_the_membership() {
     let server = site.start("server").await;
     agree(&server, true).await;
 
-    join(&server, &desktop, "operator").await;
+    join(&server, &desktop, "admin").await;
     assert_eq!(rename(&desktop, &server, "attic").await, Ok(()));
     server.call("cluster.leave", json!({})).await.unwrap();
 
@@ -164,7 +167,7 @@ async fn arguments_go_only_to_a_computer_whose_role_permits_the_command() {
 
     let result = desktop.call_on(node, "folder.list", json!({ "folder": "~" })).await;
 
-    let refusal = rejection(ManagementError::Role { node, required_role: Role::Operator });
+    let refusal = rejection(ManagementError::Role { node, required_role: Role::Admin });
     assert_eq!(result, Err(refusal));
 }
 

@@ -11,7 +11,7 @@ use covey_types::{Name, NodeId};
 pub(super) const MODEL: &str = "model:";
 /// Prefix of a person.
 pub(super) const PERSON: &str = "person:";
-/// `person:anyone` lets any operator answer, instead of the user of one computer.
+/// `person:anyone` lets any admin answer, instead of the user of one computer.
 const ANYONE: &str = "anyone";
 /// Maximum length of a slug. It leaves room in a `Name` for a prefix such as `model/` and a suffix
 /// such as `.2`.

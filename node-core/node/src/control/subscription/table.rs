@@ -5,6 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use covey_node_logic::node::AgentView;
 use tokio::{
     sync::watch,
     time::{Instant, error::Elapsed, sleep_until, timeout_at},
@@ -34,6 +35,8 @@ pub(in crate::control) struct TableFeed {
     changed: bool,
     /// Earliest time of the next comparison.
     next_check_at: Instant,
+    /// `true` if the subscriber may not read the private parts of agents.
+    pub(super) is_redacted: bool,
 }
 
 impl TableFeed {
@@ -49,7 +52,8 @@ impl TableFeed {
     ) -> Self {
         let frames = FrameWriter::new(id, &topic);
         let next_check_at = Instant::now();
-        Self { frames, topic, views, last_sent: None, deferred, changed: true, next_check_at }
+        let (last_sent, changed, is_redacted) = (None, true, false);
+        Self { frames, topic, views, last_sent, deferred, changed, next_check_at, is_redacted }
     }
 
     /// Returns `true` before the snapshot.
@@ -79,8 +83,14 @@ impl TableFeed {
             }
 
             sleep_until(self.next_check_at).await;
-            let views = Arc::clone(&self.views.borrow_and_update());
+            let mut views = Arc::clone(&self.views.borrow_and_update());
             self.changed = false;
+            if self.is_redacted && self.topic == Topic::Agents {
+                Arc::make_mut(&mut views)
+                    .agents
+                    .iter_mut()
+                    .for_each(AgentView::redact);
+            }
 
             let changes = rows::changes(&self.topic, self.last_sent.as_deref(), &views);
             let changes = self.deferred.filter(changes);

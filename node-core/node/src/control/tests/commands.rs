@@ -29,8 +29,8 @@ use crate::{
 async fn submitter_learns_of_a_cancelled_map_and_continues_after_cancelled_jobs() {
     let site = Site::new();
     let host = site.start("otter").await;
-    let operator = site.start("heron").await;
-    join(&operator, &host, "operator").await;
+    let member = site.start("heron").await;
+    join(&member, &host, "admin").await;
     // No node has the required label, so the jobs stay queued.
     let needs = [("scanner".to_owned(), "yes".to_owned())].into();
     let job = JobSpec { command: vec!["true".to_owned()], needs, ..JobSpec::default() };
@@ -44,17 +44,17 @@ async fn submitter_learns_of_a_cancelled_map_and_continues_after_cancelled_jobs(
         .await
         .unwrap();
     let submitted_jobs = async |count: usize| {
-        let items = operator.call("map.items", json!({ "map": id })).await.ok()?;
+        let items = member.call("map.items", json!({ "map": id })).await.ok()?;
         (items.as_array()?.len() == count).then_some(items)
     };
-    let items = eventually(&operator, async || submitted_jobs(3).await).await;
+    let items = eventually(&member, async || submitted_jobs(3).await).await;
 
     host.call("task.cancel", json!({ "tasks": [items[0]["job"], items[1]["job"]] }))
         .await
         .unwrap();
-    eventually(&operator, async || submitted_jobs(5).await).await;
+    eventually(&member, async || submitted_jobs(5).await).await;
 
-    operator.call("map.cancel", json!({ "map": id })).await.unwrap();
+    member.call("map.cancel", json!({ "map": id })).await.unwrap();
     for index in 0..9 {
         let outcome = host.node.parts.maps.wait_for_result(id, index).await.unwrap();
         assert!(matches!(outcome, JobOutcome::Cancelled), "{outcome:?}");
@@ -84,7 +84,7 @@ async fn worker_may_cancel_its_work_and_not_revoke_leases() {
     let refusal = expect_error(&worker, "lease.revoke", revoke).await;
 
     assert_eq!(cancellation.unwrap()["tasks"], submission["tasks"]);
-    assert_eq!(refusal, ErrorCode::Forbidden { required_role: Role::Operator });
+    assert_eq!(refusal, ErrorCode::Forbidden { required_role: Role::Admin });
 }
 
 #[tokio::test]
@@ -111,7 +111,7 @@ async fn agents_act_under_their_own_names_and_as_workers() {
 }
 
 #[tokio::test]
-async fn token_of_a_program_opens_no_command_of_an_operator_but_jobs() {
+async fn token_of_a_program_opens_no_command_of_an_admin_but_jobs() {
     let (_site, control) = lone_node().await;
     let agent = agent_caller(&control, "me");
     let identity = ProgramIdentity::Agent(agent.agent().unwrap().clone());
@@ -138,15 +138,24 @@ async fn token_of_a_program_opens_no_command_of_an_operator_but_jobs() {
 }
 
 #[tokio::test]
-async fn default_role_is_admin_for_only_one_open_invite() {
+async fn invite_admits_an_admin_and_a_join_key_a_worker_and_none_an_operator() {
     let (_site, control) = lone_node().await;
     let invite_role =
         async |arguments| control.call("invite.create", arguments).await.unwrap()["role"].clone();
 
     assert_eq!(invite_role(json!({ "reusable": true })).await, "worker");
     assert_eq!(invite_role(json!({})).await, "admin");
-    assert_eq!(invite_role(json!({})).await, "operator");
-    assert_eq!(invite_role(json!({ "role": "admin" })).await, "admin");
+    assert_eq!(invite_role(json!({})).await, "admin");
+    let node = control.node.id();
+    for (command, arguments) in [
+        ("invite.create", json!({ "role": "operator" })),
+        ("pairing.accept", json!({ "node": node, "role": "operator" })),
+        ("member.role", json!({ "node": node, "role": "operator" })),
+        ("device.pair", json!({ "name": "phone", "role": "operator" })),
+    ] {
+        let error = control.call(command, arguments).await.unwrap_err();
+        assert!(error.why.contains("no role operator"), "{command}: {error}");
+    }
 }
 
 #[tokio::test]

@@ -43,7 +43,7 @@ async fn demoted_admin_ends_the_access_without_judging_the_key() {
     let site = Site::new();
     let (otter, heron, phone) = Box::pin(pair_phone(&site)).await;
 
-    let demotion = json!({ "node": heron.node.id(), "role": "operator" });
+    let demotion = json!({ "node": heron.node.id(), "role": "worker" });
     otter.call("member.role", demotion).await.unwrap();
 
     let error = timeout(TEST_TIMEOUT, phone.access_ended(&heron)).await.unwrap();

@@ -32,7 +32,7 @@ async fn key_follows_the_admins_and_a_former_custodian_is_a_problem() {
     let second_creation = expect_error(&heron, "https.create", create(false)).await;
     assert!(matches!(second_creation, ErrorCode::BadArguments { .. }), "{second_creation:?}");
 
-    let demotion = json!({ "node": heron.node.id(), "role": "operator" });
+    let demotion = json!({ "node": heron.node.id(), "role": "worker" });
     otter.call("member.role", demotion).await.unwrap();
     until(&otter, is_exposed).await;
     await_key_count(&site, &heron, 0).await;

@@ -13,9 +13,9 @@ use crate::control::{Control, ErrorCode};
 async fn cluster_continues_with_all_its_state_under_a_confirmed_successor() {
     let site = Site::new();
     let admin = site.start("otter").await;
-    let heir = admit(&site, "heron", &admin, "operator").await;
-    let other = admit(&site, "wren", &admin, "operator").await;
-    fill(&site, &admin, &heir).await;
+    let heir = admit(&site, "heron", &admin, "worker").await;
+    let other = admit(&site, "wren", &admin, "worker").await;
+    fill(&site, &admin, json!({ "only": [heir.node.id(), other.node.id()] })).await;
     for survivor in [&heir, &other] {
         await_state(survivor).await;
     }
@@ -34,7 +34,7 @@ async fn cluster_continues_with_all_its_state_under_a_confirmed_successor() {
         .await
         .unwrap();
     until(&other, |views| views.status.nodes_known == 2).await;
-    let newcomer = admit(&site, "finch", &heir, "operator").await;
+    let newcomer = admit(&site, "finch", &heir, "worker").await;
 
     let is_admin = |node: &covey_node_logic::node::NodeView| node.role == Role::Admin;
     for member in [&heir, &other, &newcomer] {
@@ -77,8 +77,8 @@ async fn removal_of_a_stolen_computer_revokes_all_keys_and_reports_what_it_held(
     let site = Site::new();
     let stolen = site.start("otter").await;
     let admin = admit(&site, "heron", &stolen, "admin").await;
-    let absent = admit(&site, "wren", &stolen, "operator").await;
-    fill(&site, &stolen, &stolen).await;
+    let absent = admit(&site, "wren", &stolen, "admin").await;
+    fill(&site, &stolen, json!("admins")).await;
     await_state(&admin).await;
     admin
         .call("invite.create", json!({ "reusable": true }))
@@ -123,7 +123,7 @@ async fn admit(site: &Site, name: &str, host: &Control, role: &str) -> Control {
 }
 
 /// Gives the cluster an agent, a secret, a schedule, a setting and data.
-async fn fill(site: &Site, admin: &Control, keeper: &Control) {
+async fn fill(site: &Site, admin: &Control, keepers: Value) {
     let has_three_voters = async || {
         let view = admin.call("coordination.get", json!({})).await.ok()?;
         (view["group"]["voters_reachable"] == 3).then_some(())
@@ -144,10 +144,10 @@ async fn fill(site: &Site, admin: &Control, keeper: &Control) {
     fs::write(folder.join("ann"), "Dear Ann").unwrap();
     // The label matches no node, because the nodes of this test cannot run programs.
     let spec = json!({
-        "name": "notes", "data": {}, "placement": { "labels": { "room": "none" } },
+        "name": "notes", "data": {}, "placement": { "labels": { "room": "none" }, "keepers": keepers },
         "runtime": { "kind": "program", "command": ["sleep", "600"], "stdio": "log" },
     });
-    keeper
+    admin
         .call("data.start", json!({ "spec": spec, "folder": folder }))
         .await
         .unwrap();

@@ -54,6 +54,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         kind: AgentKind::Builtin,
         traffic: None,
         runtime: Runtime::Builtin { agent: Builtin::Counter },
+        redacted: false,
         ports: Vec::new(),
         capabilities: Vec::new(),
         restart: RestartRule::default(),
@@ -92,7 +93,7 @@ pub(super) fn node(id: NodeId, name: &str) -> NodeView {
         id,
         name: name.to_owned(),
         this: id == THIS,
-        role: Role::Operator,
+        role: Role::Admin,
         state: NodeState::Alive,
         since: Wall(1),
         version: "0.1.0".into(),
@@ -145,6 +146,7 @@ fn views() -> Views {
         discovered_by: DiscoveryMethod::Mdns,
         seen: Wall(900),
         offers: false,
+        incompatible: false,
     };
     Views {
         status: StatusView {
@@ -153,7 +155,6 @@ fn views() -> Views {
             cluster: ClusterId([8; 32]),
             cluster_name: "otter".into(),
             role: Role::Admin,
-            default_role: Role::Operator,
             version: "0.1.0".into(),
             nodes_alive: 1,
             nodes_known: 1,

@@ -52,7 +52,6 @@ pub(super) fn stop(reason: &StopReason, node: &Node) -> String {
         }
         StopReason::NotPermitted => "it has to restart, and may no longer start on this computer",
         StopReason::Voided => "the user who started or changed it has lost that right",
-        StopReason::SecretDenied => "its owner may no longer use one of its secrets",
         StopReason::NameTaken => "the new cluster has another agent of this name",
         StopReason::Moved => "it has moved to another computer",
         StopReason::MoveCancelled => "its move to this computer was cancelled",

@@ -31,7 +31,7 @@ use crate::control::{ApiResult, Control, ErrorCode};
 
 /// Minimum role for exchanging files. The role is high because the content includes the data
 /// folders of agents.
-const REQUIRED_ROLE: Role = Role::Operator;
+const REQUIRED_ROLE: Role = Role::Admin;
 /// Size in bytes of the buffer for a slow reader; equals the average size of a chunk.
 const PIPE_LEN: usize = 64 << 10;
 /// Time for which uploaded files are protected from eviction although no job refers to them yet.

@@ -146,8 +146,7 @@ async fn command(
     call_as_device(control, device, &name, arguments).await.map(Json)
 }
 
-/// Opens a socket for subscriptions. The device's role is not checked, because every role may read
-/// all topics.
+/// Opens a socket for subscriptions, each of which checks the role of the device.
 async fn subscribe(
     State(control): State<Control>,
     Extension(device): Extension<AdmittedDevice>,
@@ -163,7 +162,7 @@ async fn subscribe(
             biased;
             _ = device.access_ended(&control) => {}
             () = withdrawn => {}
-            () = socket::run_socket(control.clone(), stream) => {}
+            () = socket::run_socket(device.restrict(control.clone()), stream) => {}
         }
     })
 }

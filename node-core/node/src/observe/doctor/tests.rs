@@ -419,6 +419,13 @@ fn different_and_incompatible_versions_are_distinguished() {
     case.evidence.other_versions.push(OTHER);
 
     case.assert_only(CheckKind::Version, Verdict::Fail);
+
+    case.evidence.other_versions.clear();
+    let subject = covey_types::alert::Subject::Node(OTHER);
+    let problem = ProblemView::new(ProblemKind::VersionRefused, subject, "Too old");
+    case.views.status.problems.push(problem);
+
+    case.assert_only(CheckKind::Version, Verdict::Fail);
 }
 
 #[test]
@@ -601,6 +608,7 @@ fn nearby() -> NearbyView {
         discovered_by: DiscoveryMethod::Mdns,
         seen: Wall(1),
         offers: false,
+        incompatible: false,
     }
 }
 
@@ -609,7 +617,7 @@ fn node(id: NodeId, name: &str) -> NodeView {
         id,
         name: name.to_owned(),
         this: id != OTHER,
-        role: Role::Operator,
+        role: Role::Admin,
         state: NodeState::Alive,
         since: Wall(1),
         version: "0.1.0".to_owned(),
@@ -656,7 +664,6 @@ fn status() -> StatusView {
         cluster: ClusterId([8; 32]),
         cluster_name: "otter".to_owned(),
         role: Role::Admin,
-        default_role: Role::Operator,
         version: "0.1.0".to_owned(),
         nodes_alive: 2,
         nodes_known: 2,

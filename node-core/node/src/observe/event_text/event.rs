@@ -691,7 +691,6 @@ fn role_name(role: Role) -> &'static str {
     match role {
         Role::Observer => "observer",
         Role::Worker => "worker",
-        Role::Operator => "operator",
         Role::Admin => "admin",
     }
 }

@@ -316,8 +316,7 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     wren.await_value(("pairing.get", json!({})), "/own_request/phase/kind", "waiting")
         .await;
     wren.run("pairing.confirm", json!({})).await;
-    // There are two admins already, so a further member is an operator by default.
-    assert_eq!(otter.await_row("node.list", "name", "wren").await["role"], "operator");
+    assert_eq!(otter.await_row("node.list", "name", "wren").await["role"], "admin");
     otter
         .run("member.role", json!({ "node": wren.id(), "role": "worker" }))
         .await;

@@ -54,7 +54,7 @@ impl AttachedMap {
         request: RunMap,
         messages: mpsc::Sender<Message>,
     ) -> ApiResult<Self> {
-        control.authorise(Role::Operator).await?;
+        control.authorise(Role::Admin).await?;
         control.node.primitives().wait_for_group().await?;
 
         // The client may itself be a job, which occupies a slot while it waits for this map. Each
@@ -116,7 +116,7 @@ impl MapUpload {
         // A detached map runs on after its client has gone, when the client's rights can no longer
         // be checked. The permission to run jobs is therefore not enough.
         control.check_command("map.start").await?;
-        control.authorise(Role::Operator).await?;
+        control.authorise(Role::Admin).await?;
         control.node.primitives().wait_for_group().await?;
 
         // The cluster retains at most this many results.

@@ -1,0 +1,146 @@
+//! Redacted copy of the log, which an observer gets instead of the whole one.
+//!
+//! An observer may not read the commands and the output of jobs, so the leader redacts what it sends
+//! there. A store with such entries must never decide anything (invariant G12 in the crate docs):
+//!
+//! - It is marked before the first of them is written.
+//! - A marked store takes no whole entry, and grants no vote. When the leader sends it the whole log,
+//!   because its node has another role now, it is replaced by an empty one with a new Raft id.
+//! - The leader makes no voter of a member that has not acknowledged the whole log since.
+
+use std::{
+    fs::File,
+    io,
+    path::{Path, PathBuf},
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+use covey_cluster_logic::cluster_state::{ClusterState, ProposalEntry};
+use covey_types::{NodeId, wire};
+use openraft::{EntryPayload, async_runtime::WatchReceiver as _, raft::AppendEntriesRequest};
+use tokio::sync::watch;
+
+use super::{
+    MembershipSnapshot, RaftGroup,
+    packet::RaftRequest,
+    state_machine::StateMachine,
+    types::{ProposalBatch, RaftId, Snapshot, Types},
+};
+
+/// File in the folder of a store that has redacted entries.
+const MARK_FILE: &str = "redacted";
+
+/// Mark of a store that has redacted entries.
+#[derive(Debug, Default)]
+pub(super) struct RedactionMark {
+    /// Folder of the store; unset for a store in memory.
+    folder: OnceLock<PathBuf>,
+    is_set: AtomicBool,
+    /// Set once a leader has sent whole entries to the marked store.
+    awaits_replacement: AtomicBool,
+}
+
+impl RedactionMark {
+    /// Reads the mark of the store in `folder`.
+    pub(super) fn load(&self, folder: &Path) {
+        // An unreadable mark counts as set, which at worst has the store refilled.
+        let is_set = folder.join(MARK_FILE).try_exists().unwrap_or(true);
+        self.is_set.store(is_set, Ordering::Relaxed);
+        self.folder.get_or_init(|| folder.to_owned());
+    }
+
+    fn is_set(&self) -> bool {
+        self.is_set.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn awaits_replacement(&self) -> bool {
+        self.awaits_replacement.load(Ordering::Relaxed)
+    }
+
+    /// Sets the mark durably. That blocks for two flushes, once in the life of a store.
+    fn set(&self) -> io::Result<()> {
+        if let Some(folder) = self.folder.get().filter(|_| !self.is_set()) {
+            File::create(folder.join(MARK_FILE))?.sync_all()?;
+            covey_os::folder::sync(folder)?;
+        }
+        self.is_set.store(true, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+impl RaftGroup {
+    /// Returns `false` if `request` does not fit this store. It then gets no response.
+    pub(super) fn fits_store(&self, request: &RaftRequest) -> bool {
+        let (vote, is_altered) = match request {
+            RaftRequest::RedactedAppend { append, is_altered } => (append.vote, *is_altered),
+            RaftRequest::RedactedInstall { chunk, is_altered } => (chunk.vote, *is_altered),
+            _ if !self.redaction.is_set() => return true,
+            RaftRequest::Append(_) | RaftRequest::Install(_) => {
+                self.redaction.awaits_replacement.store(true, Ordering::Relaxed);
+                return false;
+            }
+            RaftRequest::Vote(_) | RaftRequest::PreVote { .. } | RaftRequest::TimeoutNow => {
+                return false;
+            }
+            _ => return true,
+        };
+
+        // openraft stores nothing from a deposed leader, and tells it the later vote.
+        let is_deposed = vote < self.raft.metrics().borrow_watched().vote;
+        if !is_altered || is_deposed || self.redaction.is_set() {
+            return true;
+        }
+
+        // The leader may not know yet that this node has another role.
+        if self.membership.borrow().may_vote(self.me) {
+            return false;
+        }
+        self.redaction
+            .set()
+            .inspect_err(|error| tracing::warn!(%error, "cannot mark the Raft store as redacted"))
+            .is_ok()
+    }
+}
+
+/// Decides which members get the redacted log.
+#[derive(Clone, Debug)]
+pub(super) struct RedactionRule {
+    pub(super) membership: watch::Receiver<MembershipSnapshot>,
+    pub(super) state: StateMachine,
+}
+
+impl RedactionRule {
+    /// Returns `true` for an observer, unless the group still depends on its vote.
+    pub(super) fn applies_to(&self, id: RaftId, node: NodeId) -> bool {
+        let may_vote = self.membership.borrow().may_vote(node);
+        !may_vote && !self.state.is_voter(id)
+    }
+}
+
+/// Returns the request that appends the redacted form of the entries.
+pub(super) fn redact_append(mut append: AppendEntriesRequest<Types>) -> RaftRequest {
+    let mut is_altered = false;
+    for entry in &mut append.entries {
+        if let EntryPayload::Normal(batch) = &mut entry.payload {
+            let mut proposals = batch.0.to_vec();
+            proposals.iter_mut().for_each(ProposalEntry::redact);
+            is_altered |= *proposals != *batch.0;
+            *batch = ProposalBatch(proposals.into());
+        }
+    }
+
+    RaftRequest::RedactedAppend { append, is_altered }
+}
+
+/// Redacts a snapshot, and returns `true` if that has altered it.
+pub(super) fn redact_snapshot(snapshot: &mut Snapshot) -> Result<bool, wire::FormatError> {
+    let whole: ClusterState = wire::from_bytes(&snapshot.snapshot)?;
+    let mut state = whole.clone();
+    state.redact();
+
+    snapshot.snapshot = wire::to_bytes(&state)?;
+    Ok(state != whole)
+}
