@@ -206,7 +206,7 @@ impl Scene {
         let mut config = self.config(0, admin);
         config["pairing_link"] = json!(link);
         let exchange = || self.run_as_process(self.node("stranger"), false, &config);
-        let reply = eventually("the device is paired", TIMEOUT, exchange);
+        let (reply, _) = eventually("the device is paired", TIMEOUT, exchange);
         Some(reply["key"].as_str().unwrap().to_owned())
     }
 

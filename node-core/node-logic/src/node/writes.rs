@@ -4,7 +4,7 @@
 //! write therefore carries the signature of its writer, and counts only if the writer's role
 //! permits it. A *limit* is a revocation or a departure, which lowers or ends that role.
 
-use covey_types::{certificate::Role, ids::NodeId, time::Now};
+use covey_types::{certificate::Role, ids::NodeId, time::Now, wire::OpenEnum as _};
 
 use crate::{
     gossip::signature,
