@@ -217,6 +217,11 @@ impl Outbox {
         self.internal_events.push_back(event);
     }
 
+    /// Removes the pending internal events, so that the caller can queue others before them.
+    pub(crate) fn take_internal_events(&mut self) -> VecDeque<InternalEvent> {
+        std::mem::take(&mut self.internal_events)
+    }
+
     /// Writes a shared value.
     pub fn write_shared(&mut self, key: SharedKey, value: SharedValue) {
         self.internal_event(InternalEvent::WriteShared(key, value));

@@ -114,10 +114,26 @@ impl Node {
         action: impl FnOnce(&mut Self) -> Result<T, CommandError>,
     ) -> Result<T, CommandError> {
         secrets::check_settable(values.iter().map(|it| &it.name), self.local_view())?;
+        let outcome = action(self)?;
+
+        // The secrets get earlier stamps than the action's writes, so that they count as changed
+        // before the version that uses them.
+        let action_events = self.out.take_internal_events();
+        let result = self.set_automatic_secrets(actor, values);
+        for event in action_events {
+            self.out.internal_event(event);
+        }
+        result.map(|()| outcome)
+    }
+
+    /// Sets secrets. New ones become automatic, and those of a person stay that person's.
+    fn set_automatic_secrets(
+        &mut self,
+        actor: NodeId,
+        values: Vec<AutomaticSecret>,
+    ) -> Result<(), CommandError> {
         let mut unused = self.automatic_secrets();
         unused.retain(|secret| !secret.is_used);
-
-        let outcome = action(self)?;
 
         for AutomaticSecret { name, value, audience } in values {
             // An unused secret is written even with the same value, because its owner may be about
@@ -133,7 +149,7 @@ impl Node {
             let view = local_view!(self);
             secrets::set(actor, name, values, audience, is_automatic, view, &mut self.out)?;
         }
-        Ok(outcome)
+        Ok(())
     }
 
     /// Returns `true` if Covey has made the secret; `None` if it does not exist.

@@ -17,7 +17,7 @@ use covey_cluster_logic::settings::{SettingScope, setting};
 use covey_net::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, SourceScope};
 use covey_node_logic::{Node, event_store::Retention};
 use covey_os::profile::{self, DEFAULT_PROFILE, ProfileError};
-use covey_types::{Name, agent::ProgramPolicy, node_summary::NodeSummary};
+use covey_types::{Name, agent::ProgramPolicy, node_summary::NodeSummary, secret::quotable};
 use serde::{Deserialize, Deserializer};
 
 use super::invite::InviteLink;
@@ -305,11 +305,15 @@ pub enum OptionsError {
 }
 
 impl OptionsError {
-    /// Returns the error for an invalid `text`. It quotes no line, which may hold a join key.
+    /// Returns the error for an invalid `text`. It quotes no line that may hold a key or a login.
     fn parse(path: PathBuf, text: &str, mut source: toml::de::Error) -> Self {
         let before = source.span().and_then(|span| text.get(..span.start));
         let line = before.map(|before| before.matches('\n').count() + 1);
-        source.set_input(None);
+
+        let quoted = line.and_then(|line| text.lines().nth(line - 1));
+        if quoted.is_none_or(|quoted| quoted.contains("key") || quotable(quoted) != quoted) {
+            source.set_input(None);
+        }
         Self::Parse { path, line, source: Box::new(source) }
     }
 }

@@ -261,12 +261,12 @@ mod tests {
 
     /// If a server listens but rejects the path, the error must not claim that nothing listens.
     #[test]
-    fn expectation_names_the_path_of_the_check() {
+    fn expectation_names_the_check_but_not_its_path() {
         let health = HealthCheck { path: Some("/health".to_owned()), ..HealthCheck::default() };
         let expected =
             |health| LocalPort::new(&Port { health, ..Port::default() }, 80).expectation("port 80");
 
         assert_eq!(expected(HealthCheck::default()), "listen on port 80");
-        assert_eq!(expected(health), "answer GET /health on port 80 with a status below 400");
+        assert_eq!(expected(health), "answer its health check on port 80 with a status below 400");
     }
 }
