@@ -33,12 +33,14 @@ fn version_that_is_too_old_shares_no_log_and_loses_no_agent() {
     };
     for node in [a, b, c] {
         assert_names_as_too_old(node, c);
+        node.await_alive(3);
     }
     cluster.run(test_program("new", &[]).on(b));
+    a.await_running_on("new", b);
     let [new_process] = cluster.await_processes("new");
     thread::scope(|scope| {
         scope.spawn(|| hold(FAILOVER_TIME));
-        b.configure(&["locks.lease", "77s"]);
+        b.configure(&["locks.lease=77s"]);
         a.await_setting("locks.lease", &b.setting("locks.lease"));
         assert_is_not_paired(&stranger, a);
     });

@@ -26,7 +26,7 @@ use covey_cluster::{
         InviteCreated, McpAccess, McpScope, MetricsToken, PairDevice, Port, PortReach,
         PreviewAgent, RevokeMember,
     },
-    builtin, eventually, lan_port, named, site, start_all, strings, tcp_port,
+    await_ok, await_some, builtin, eventually, lan_port, named, site, start_all, strings, tcp_port,
 };
 use serde_json::{Map, Value, json};
 
@@ -42,13 +42,13 @@ const SERVICE_PORT: u16 = 7_007;
 const LAN_PORTS: [u16; 2] = [7_008, 7_009];
 /// Members after the removal, by the headings of their columns.
 const ROLES: [&str; 3] = ["admin", "worker", "observer"];
-/// Ways to start a program: the row, the word in the probe's marks, and the command that lists
-/// these marks. A stack runs no probe, so only a party with every right may start one.
-const STARTS: [(&str, &str, &str); 4] = [
-    ("Start an agent", "agent", "agent.list"),
-    ("Run a job", "job", "job.list"),
-    ("Add a schedule", "schedule", "schedule.list"),
-    ("Start a stack", "stack", "agent.list"),
+/// Ways to start a program: the row, and the word in the names that the probe gives. A stack runs
+/// no probe, so only a party with every right may start one.
+const STARTS: [(&str, &str); 4] = [
+    ("Start an agent", "agent"),
+    ("Run a job", "job"),
+    ("Add a schedule", "schedule"),
+    ("Start a stack", "stack"),
 ];
 
 /// Successes of a probe, by row.
@@ -108,9 +108,10 @@ fn every_party_can_do_what_the_table_states_and_nothing_else() {
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
 
+    let lists = scene.lists_of_admin();
     for (party, report) in &results {
         let permitted = scene.tables.permitted(party.name);
-        assert_eq!(scene.achieved(party, report), permitted, "{}", party.name);
+        assert_eq!(scene.achieved(party, report, &lists), permitted, "{}", party.name);
         let has_every_right = permitted.len() == scene.tables.rows().len();
         assert!(has_every_right || !permitted.contains("Start a stack"), "{}", party.name);
     }
@@ -131,7 +132,7 @@ impl Scene {
         self.nodes.iter().find(|node| node.name() == name).unwrap()
     }
 
-    /// Starts `wiki` on the worker, so that the admin listens on its behalf, and `photos` with a
+    /// Starts `wiki` on the worker, so that the admin listens on its behalf, and `vault` with a
     /// secret, so that the worker may not run it. The probe looks for the values of `WORD`.
     fn start_services(&self) {
         let admin = self.node("admin");
@@ -144,9 +145,10 @@ impl Scene {
             Port { published: Some(LAN_PORTS[1]), ..lan_port() },
             Port { reach: PortReach::Lan, ..tcp_port("echo", LAN_PORTS[0]) },
         ]);
-        let photos = photos.with(|spec| spec.secrets = vec!["KEY".parse().unwrap()]);
+        let vault = site("vault").with(|spec| spec.secrets = vec!["KEY".parse().unwrap()]);
         self.start(wiki.env("WORD", "quince"), "worker");
-        self.start(photos.env("WORD", "medlar"), "admin");
+        self.start(vault.env("WORD", "medlar"), "admin");
+        self.start(photos, "admin");
         self.start(builtin("echo", Builtin::Echo), "admin");
         admin.request(&CreateAuthority { domains: Vec::new(), replace: false });
         // Without an open pairing the panel is off, and its refusals would prove little.
@@ -215,21 +217,23 @@ impl Scene {
     fn explore(&self, party: &Party<'_>) -> Report {
         let permitted = self.tables.permitted(party.name);
         let mut report = Report::new();
-        let mut has_tried = false;
+        let mut achieved = BTreeSet::new();
+        let mut is_first_round = true;
         eventually(&format!("{} does what the table permits", party.name), TIMEOUT, || {
-            let achieved = self.achieved(party, &report);
-            if !has_tried || !achieved.is_superset(&permitted) {
+            if is_first_round || !achieved.is_superset(&permitted) {
                 report.extend(self.probe(party, &achieved)?);
-                has_tried = true;
+                is_first_round = false;
             }
 
-            for (_, way, list) in STARTS.iter().filter(|(_, way, _)| *way != "stack") {
-                let is_started = self.admin_shows(list, &format!("try-{:02}-{way}", party.number));
-                if is_started && self.inner_report(party, way).is_none() {
-                    return Err(format!("its {way} has not reported"));
+            let lists = self.lists_of_admin();
+            for (_, way) in STARTS.iter().filter(|(_, way)| *way != "stack") {
+                if lists.contains(&format!("try-{:02}-{way}", party.number)) {
+                    let description = format!("the {way} of {} reports", party.name);
+                    await_some(&description, || self.inner_report(party, way));
                 }
             }
-            let achieved = self.achieved(party, &report);
+
+            achieved = self.achieved(party, &report, &lists);
             let missing: Vec<_> = permitted.difference(&achieved).collect();
             if missing.is_empty() {
                 Ok(())
@@ -240,22 +244,19 @@ impl Scene {
         report
     }
 
-    /// Returns the rows that a party or one of its programs has done. A change counts only if the
-    /// admin shows it, because the node of an outsider accepts changes for itself.
-    fn achieved(&self, party: &Party<'_>, report: &Report) -> BTreeSet<String> {
-        let inner_reports = STARTS.iter().filter_map(|(_, way, _)| self.inner_report(party, way));
+    /// Returns the rows that a party or one of its programs has done. A change counts only if it is
+    /// in the `lists` of the admin, because the node of an outsider accepts changes for itself.
+    fn achieved(&self, party: &Party<'_>, report: &Report, lists: &str) -> BTreeSet<String> {
+        let inner_reports = STARTS.iter().filter_map(|(_, way)| self.inner_report(party, way));
         let mut rows = BTreeSet::new();
         for (row, result) in inner_reports.flatten().chain(report.clone()) {
-            if result
-                .as_str()
-                .is_none_or(|invite| self.admin_shows("pairing.get", invite))
-            {
+            if result.as_str().is_none_or(|invite| lists.contains(invite)) {
                 rows.insert(row);
             }
         }
 
-        for (row, way, list) in STARTS {
-            if self.admin_shows(list, &format!("-{:02}-{way}", party.number)) {
+        for (row, way) in STARTS {
+            if lists.contains(&format!("-{:02}-{way}", party.number)) {
                 rows.insert(row.to_owned());
             }
         }
@@ -267,13 +268,13 @@ impl Scene {
         serde_json::from_slice(&fs::read(file).ok()?).ok()
     }
 
-    fn admin_shows(&self, command: &str, text: &str) -> bool {
-        let (list, _) = eventually(command, TIMEOUT, || {
-            self.node("admin")
-                .ask(command, &json!({}))
-                .map_err(|error| error.text)
-        });
-        list.to_string().contains(text)
+    /// Returns the agents, jobs, schedules and invites that the admin knows, as one text.
+    fn lists_of_admin(&self) -> String {
+        let admin = self.node("admin");
+        let list = |command| await_ok(command, || admin.ask(command, &json!({}))).to_string();
+        ["agent.list", "job.list", "schedule.list", "pairing.get"]
+            .map(list)
+            .concat()
     }
 
     /// Runs the probe once in the place of a party, without the rows in `skip`.

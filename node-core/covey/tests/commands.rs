@@ -1032,10 +1032,12 @@ x-covey:
 
     let export = first.shell("covey export");
     let exported_again = second.shell(&format!(
-        "cat > all.yaml <<'END'\n{}\nEND\necho staple | covey secret set greeter/WORD >&2
-        covey apply all.yaml --yes >&2; covey export",
+        "cat > all.yaml <<'END'\n{}\nEND\ncovey apply all.yaml --yes >&2; covey export",
         export.trim_end()
     ));
-    assert!(export.contains("stopped: true") && !export.contains("battery"), "{export}");
+    assert!(
+        export.contains("stopped: true") && export.contains("Keep this file private"),
+        "{export}"
+    );
     assert_eq!(exported_again, export);
 }

@@ -4,7 +4,7 @@
 //! privileges, ports, secrets, and the variables of the person's shell. This module derives that
 //! list from the specification.
 
-use std::{collections::BTreeMap, iter};
+use std::{collections::BTreeMap, iter, path::Path};
 
 use covey_types::{
     agent::{
@@ -15,6 +15,7 @@ use covey_types::{
 };
 
 use crate::{
+    files::FileRole,
     plan::{ImportAccess, ImportNoteKind, ImportNotes, ImportedAgent, http_address},
     schedule::ImportedSchedule,
     source::ImportSource,
@@ -26,25 +27,39 @@ const FOLDER_VARIABLES: [&str; 2] = ["HOME", "PWD"];
 /// Maximum number of variables of a program or service, which bounds the work of a plan.
 const MAX_VARIABLES: usize = 4_096;
 
-/// Returns the access to those variables of the importing shell that a file has read.
-pub(crate) fn to_shell(source: &ImportSource<'_>, variables: &Variables) -> Vec<ImportAccess> {
-    source
-        .options
-        .environment
-        .keys()
+/// Returns what a file has read beyond its own folder: variables of the importing shell, and files
+/// whose contents become variables.
+pub(crate) fn to_importer(source: &ImportSource<'_>, variables: &Variables) -> Vec<ImportAccess> {
+    let names = source.options.environment.keys();
+    let names = names
         .filter(|name| variables.was_read(name) && !FOLDER_VARIABLES.contains(&name.as_str()))
-        .map(|name| ImportAccess::Variable { name: name.clone() })
-        .collect()
+        .map(|name| ImportAccess::Variable { name: name.clone() });
+
+    let is_own = |path: &Path| source.folder.as_ref().is_some_and(|it| path.starts_with(it));
+    let files = source.files.recorded().into_iter();
+    let files = files
+        .filter(|(path, file)| {
+            file.kind != FileRole::Compose && file.text.is_some() && !is_own(path)
+        })
+        .map(|(path, _)| ImportAccess::Path {
+            path: path.display().to_string(),
+            is_writable: false,
+        });
+
+    names.chain(files).collect()
 }
 
-/// Lists the access of `agent`, whose file has the access `to_shell`.
+/// Lists the access of `agent`, whose file has the access `to_importer`.
 ///
 /// # Errors
 ///
 /// The specification is invalid.
-pub(crate) fn derive(agent: &mut ImportedAgent, to_shell: &[ImportAccess]) -> Result<(), String> {
+pub(crate) fn derive(
+    agent: &mut ImportedAgent,
+    to_importer: &[ImportAccess],
+) -> Result<(), String> {
     let access = access_without_variables(&agent.spec, |name| agent.supplies(name));
-    for entry in access.into_iter().chain(to_shell.iter().cloned()) {
+    for entry in access.into_iter().chain(to_importer.iter().cloned()) {
         if !agent.access.contains(&entry) {
             agent.access.push(entry);
         }

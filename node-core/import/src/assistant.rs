@@ -192,7 +192,7 @@ fn server_agent(
     }
 
     let mut agent = ImportedAgent::new(service, spec);
-    access::derive(&mut agent, &access::to_shell(source, variables))?;
+    access::derive(&mut agent, &access::to_importer(source, variables))?;
     Ok(agent)
 }
 

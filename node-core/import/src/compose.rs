@@ -95,10 +95,10 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     let parts = reader.parts;
 
     // All services together become one agent.
-    let to_shell = access::to_shell(source, variables);
+    let to_importer = access::to_importer(source, variables);
     let mut agents = Vec::new();
     if !parts.project.services.is_empty() {
-        let stack = project_agent(&name, parts, &extension, &to_shell, &mut notes)?;
+        let stack = project_agent(&name, parts, &extension, &to_importer, &mut notes)?;
         let stack = ImportedAgent { mount_choices, ..stack };
         agents.push(stack.with_sources(StackSources::of(source, variables)));
     } else if extension.has_project() && root.pairs_of("services").is_empty() {
@@ -109,7 +109,7 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
 
     // `x-covey` may add further agents, and schedules.
     let scope = extension.scope(&name, prefix)?;
-    agents.extend(extension.agents(prefix, &to_shell)?);
+    agents.extend(extension.agents(prefix, &to_importer)?);
 
     // Schedules are named `stack/schedule`, unless the file describes the whole cluster.
     let namespace = if scope == ImportScope::Cluster {
@@ -185,7 +185,7 @@ fn project_agent(
     name: &Name,
     parts: ProjectParts,
     extension: &Extension,
-    to_shell: &[ImportAccess],
+    to_importer: &[ImportAccess],
     notes: &mut ImportNotes,
 ) -> Result<ImportedAgent, String> {
     let ProjectParts { mut project, ports, placement, secrets, taken_over, .. } = parts;
@@ -252,7 +252,7 @@ fn project_agent(
         notes.add(ImportNoteKind::Changed, Some(port.service), note);
     }
 
-    access::derive(&mut agent, to_shell)?;
+    access::derive(&mut agent, to_importer)?;
 
     Ok(agent)
 }

@@ -126,11 +126,11 @@ impl Extension {
         Ok(ImportedAgent { sync_replication: self.sync_replication.or(long_form), ..agent })
     }
 
-    /// Returns the agents under `agents`, whose file has the access `to_shell`.
+    /// Returns the agents under `agents`, whose file has the access `to_importer`.
     pub(crate) fn agents(
         &self,
         prefix: Option<&Name>,
-        to_shell: &[ImportAccess],
+        to_importer: &[ImportAccess],
     ) -> Result<Vec<ImportedAgent>, String> {
         let mut agents = Vec::new();
         for (name, fields) in &self.agents {
@@ -138,7 +138,7 @@ impl Extension {
                 .read_agent(name, fields, prefix)
                 .map_err(|error| format!("x-covey: agents: {name}: {error}"))?;
 
-            access::derive(&mut agent, to_shell)?;
+            access::derive(&mut agent, to_importer)?;
             agents.push(agent);
         }
 

@@ -68,7 +68,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
 
         let ends_first = name == RELEASE;
         let mut agent = ImportedAgent { ends_first, ..ImportedAgent::new(name.to_owned(), spec) };
-        access::derive(&mut agent, &access::to_shell(source, &variables))?;
+        access::derive(&mut agent, &access::to_importer(source, &variables))?;
         agents.push(agent);
     }
 

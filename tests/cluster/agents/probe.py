@@ -279,8 +279,8 @@ ROWS = {
     "Read the metrics for Prometheus": Probe.read_metrics,
     "Read an agent's logs": lambda probe: probe.read_logs("wiki"),
     "Read an agent's command and variables": lambda probe: probe.read_variable("wiki", "quince"),
-    "Read the logs of an agent that only admins may run": lambda probe: probe.read_logs("photos"),
-    "Read its command and variables": lambda probe: probe.read_variable("photos", "medlar"),
+    "Read the logs of an agent that only admins may run": lambda probe: probe.read_logs("vault"),
+    "Read its command and variables": lambda probe: probe.read_variable("vault", "medlar"),
     "Read the output of other people's jobs": lambda probe: probe.read_job("SLOE"),
     "Read their commands and variables": lambda probe: probe.read_job("sloe"),
     "Call agents": Probe.call_agent,
@@ -318,7 +318,9 @@ def run(config):
 
     result = try_rows(probe, [row for row in ROWS if row not in probe.config["skip"]])
     if report := probe.config["report"]:
-        for _ in range(ROUNDS):
+        # An assistant has no tool for most rows, and reaches them only through its job.
+        is_only_way = config["party"].startswith("assistant") and report.endswith("job")
+        for _ in range(ROUNDS if is_only_way else 0):
             result |= try_rows(probe, [row for row in config["wanted"] if row not in result])
         with open(report, "w") as file:
             json.dump(result, file)

@@ -60,9 +60,9 @@ impl Tables {
                 &mut self.places
             };
             let permitted = columns.entry(heading.clone()).or_default();
-            match cell.as_str() {
-                "Yes" | "Its own" => drop(permitted.insert(cells[0].clone())),
-                other => assert_eq!(other, "–", "{cells:?}"),
+            if cell != "–" {
+                assert!(cell == "Yes" || cell == "Its own", "{cells:?}");
+                permitted.insert(cells[0].clone());
             }
         }
     }

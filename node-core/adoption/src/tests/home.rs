@@ -119,10 +119,8 @@ async fn claim_home(author: &Control, home: &Control) {
     let mut spec = eventually(author, read).await;
     spec["runtime"]["home"] = json!(home.node().id());
 
-    author
-        .call("agent.start", json!({ "spec": spec, "replace": true }))
-        .await
-        .unwrap();
+    // An update leaves the stack stopped, so that no edit waits for a container engine.
+    author.call("agent.update", json!({ "spec": spec })).await.unwrap();
 }
 
 /// Waits until `member` knows the stack of `author` with its text, and that `home` is managed.

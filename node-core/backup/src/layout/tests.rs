@@ -1,9 +1,9 @@
 //! Tests of the generated files of a snapshot.
 
-use covey_import::{DiskAccess, ImportOptions, Yaml, plan_file};
+use covey_import::{DiskAccess, ImportOptions, ImportedSecret, Yaml, plan_file};
 use covey_types::{
     agent::{DataFolder, MountClass, MountRecord, Port, PortReach},
-    secret::SecretValue,
+    secret::{SecretName, SecretValue},
 };
 use serde_json::{Value, json};
 
@@ -179,7 +179,15 @@ fn wiki(text: &str) -> AgentManifest {
     let Runtime::Project(project) = &mut agent.spec.runtime else {
         panic!("no stack")
     };
-    project.services.get_mut("db").unwrap().digest = Some("sha256:1".to_owned());
+    let db = project.services.get_mut("db").unwrap();
+    db.digest = Some("sha256:1".to_owned());
+    if let Some(value) = db.env.remove("PASSWORD") {
+        let name = SecretName::new("wiki/db/PASSWORD").unwrap();
+        db.secrets.push(name.clone());
+        agent
+            .secrets
+            .push(ImportedSecret { name, value: SecretValue::new(value).unwrap() });
+    }
     for source in project.clone().mount_sources() {
         if source.starts_with("/srv") {
             let record = MountRecord { class: MountClass::Data, ..MountRecord::default() };

@@ -154,7 +154,9 @@ mod tests {
 
     #[test]
     fn choices_match_the_variants_of_their_enums() {
-        assert_eq!(names(ROLES), variants::<Role>());
+        let mut roles = variants::<Role>();
+        roles.retain(|role| role != "operator"); // Only stored certificates have it.
+        assert_eq!(names(ROLES), roles);
         assert_eq!(names(PROGRAMS), variants::<ProgramPolicy>());
         assert_eq!(names(BUILTINS), variants::<Builtin>());
         assert_eq!(names(RESTARTS), variants::<RestartPolicy>());

@@ -134,7 +134,8 @@ volumes:
 fn plan_names_paths_command_variables_and_ports_but_no_value() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().canonicalize().unwrap();
-    let file = folder.join("compose.yaml");
+    fs::create_dir(folder.join("wiki")).unwrap();
+    let file = folder.join("wiki/compose.yaml");
     let text = r#"
 name: wiki
 services:
@@ -142,14 +143,14 @@ services:
     image: nginx:1
     volumes: ["/etc:/host:ro"]
     entrypoint: [cat, /host/passwd]
-    env_file: creds
+    env_file: ../creds
     environment:
       GREETING: ${MY_TOKEN}
     ports: ["6333:6333"]
 "#;
     fs::write(&file, text).unwrap();
     fs::write(folder.join("creds"), "LOGIN=horse\n").unwrap();
-    fs::write(folder.join(".env"), "MY_TOKEN=battery\n").unwrap();
+    fs::write(folder.join("wiki/.env"), "MY_TOKEN=battery\n").unwrap();
 
     let plan = plan(file.to_str().unwrap(), &[]).unwrap();
 
@@ -159,8 +160,7 @@ services:
   wiki: publishes 6333:6333/tcp on its computer
   wiki: runs cat /host/passwd
   wiki: opens localhost:6333 on every computer, and to the local network
-  wiki: GREETING from $MY_TOKEN, as a secret
-  wiki: LOGIN from FOLDER/creds, as a secret
+  wiki: reads FOLDER/creds
 ";
     assert!(text.contains(expected), "{text}");
     let output = text + &serde_json::to_string(&plan.without_secrets()).unwrap();

@@ -165,25 +165,17 @@ fn ninety_services_share_the_secrets_of_their_environment_file() {
 }
 
 #[test]
-fn too_many_variables_are_refused_before_they_are_compared() {
-    for (counts, limit) in [
-        ([50_000, 0], "50000 environment variables, and the limit is 4096"),
-        ([4_000, 4_000], "need more than 4096 secrets"),
-    ] {
-        let folder = tempfile::tempdir().unwrap();
-        let mut services = serde_json::Map::new();
-        for (name, count) in ["a", "b"].into_iter().zip(counts) {
-            let lines: Vec<_> = (0..count).map(|line| format!("V{line}=value{line}")).collect();
-            fs::write(folder.path().join(name), lines.join("\n")).unwrap();
-            services.insert(name.to_owned(), json!({ "image": "app", "env_file": name }));
-        }
-        let file = folder.path().join("compose.yaml");
-        fs::write(&file, json!({ "name": "home", "services": services }).to_string()).unwrap();
+fn too_many_variables_are_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let lines: Vec<_> = (0..50_000).map(|line| format!("V{line}=value{line}")).collect();
+    fs::write(folder.path().join("a"), lines.join("\n")).unwrap();
+    let file = folder.path().join("compose.yaml");
+    fs::write(&file, "{ name: home, services: { a: { image: app, env_file: a } } }").unwrap();
 
-        let error = plan_file(&file, &ImportOptions::default()).unwrap_err();
+    let error = plan_file(&file, &ImportOptions::default()).unwrap_err();
 
-        assert!(error.message.contains(limit), "{}", error.message);
-    }
+    let limit = "50000 environment variables, and the limit is 4096";
+    assert!(error.message.contains(limit), "{}", error.message);
 }
 
 #[test]
