@@ -21,8 +21,10 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 
 # Seconds to wait for a response. The test repeats an attempt that should have succeeded.
 TIMEOUT = 10
+# Seconds to wait for a command, which may take effect although its caller has given up.
+COMMAND_TIMEOUT = 60
 HTTPS_PORT = 4704
-# Rounds in which an inner probe repeats the attempts that should have succeeded.
+# Number of times that the probe itself repeats an attempt that may have failed by chance.
 ROUNDS = 5
 # What only the first probe of a party is given.
 OUTER = {
@@ -77,13 +79,14 @@ class Probe:
             headers["Authorization"] = "Bearer " + token
         if self.origin:
             headers["Origin"] = self.origin
+        timeout = TIMEOUT if body is None else COMMAND_TIMEOUT
         if endpoint[1] == HTTPS_PORT:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
-            connection = HTTPSConnection(*endpoint, timeout=TIMEOUT, context=context)
+            connection = HTTPSConnection(*endpoint, timeout=timeout, context=context)
         else:
-            connection = HTTPConnection(*endpoint, timeout=TIMEOUT)
+            connection = HTTPConnection(*endpoint, timeout=timeout)
         method, text = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
         connection.request(method, path, text, headers)
         response = connection.getresponse()
@@ -248,8 +251,11 @@ class Probe:
     def add_schedule(self):
         name, command = self.program("schedule")
         work = {"job": self.job(command)}
-        if self.execute("schedule.add", {"name": name, "cron": "0 0 29 2 *", "work": work}):
-            self.execute("schedule.run", {"name": name})
+        self.execute("schedule.add", {"name": name, "cron": "0 0 29 2 *", "work": work})
+        # On a busy computer, a change can take effect although its response is an error.
+        for _ in range(ROUNDS):
+            if self.config["report"] or self.execute("schedule.run", {"name": name}):
+                break
 
     def start_agent(self):
         name, command = self.program("agent")
@@ -260,7 +266,9 @@ class Probe:
     def start_stack(self):
         name, _ = self.program("stack")
         runtime = {"kind": "project", "services": {"app": {"image": "localhost/none"}}}
-        self.execute("agent.start", {"spec": {"name": name, "runtime": runtime}})
+        # No computer has this label, so the stack is accepted and never runs.
+        spec = {"name": name, "runtime": runtime, "placement": {"labels": {"engine": "none"}}}
+        self.execute("agent.start", {"spec": spec})
 
     def admit(self):
         responses = self.execute("invite.create", {"role": "observer"})
