@@ -221,6 +221,27 @@ fn exclusive_agent_takes_its_folder_along_for_every_seed() {
     });
 }
 
+#[test]
+fn agent_and_its_folder_leave_a_new_observer_for_every_seed() {
+    each_seed("data::leaves_an_observer", 0..50, |seed| {
+        let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
+        let host = machine_of(&world, &agent);
+
+        let demotion = Command::SetRole { node: world.id(host), role: Role::Observer };
+        drop(world.ask((host + 1) % 3, demotion));
+        let is_moved = world.run_until(Duration::from_secs(20), |world| {
+            matches!(world.instances(&agent)[..], [(at, _)] if at != host)
+                && world.count(&agent).is_some()
+        });
+
+        let actual = (is_moved, world.count(&agent));
+        if actual == (true, Some(WRITE_COUNT)) {
+            return Ok(());
+        }
+        Err(Violation::new("leaves an observer", format!("{actual:?}")))
+    });
+}
+
 /// The second machine is a worker that runs only the programs of its own user.
 #[test]
 fn replicas_stay_on_nodes_that_may_run_the_agent_for_every_seed() {

@@ -84,7 +84,7 @@ fn member_joins_no_other_cluster_before_it_left_its_own() {
     let mut world = World::new(setup(1, 3));
     world.boot_all();
     let request = ask(&mut world);
-    world.command(0, Command::Accept { node: request.node, role: Role::Admin });
+    world.command(0, Command::Accept { node: request.node, role: Role::Worker });
     world.run_for(Duration::from_secs(3));
     let stranger = world.id(2);
     let cluster = |world: &World, index: usize| world.node(index).unwrap().cluster();

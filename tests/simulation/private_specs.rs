@@ -60,7 +60,12 @@ fn copies_follow_the_role_also_after_a_restart_for_every_seed() {
         let has_changed = |world: &World| {
             whole(world, OBSERVER) == [true; 3] && whole(world, SECOND_ADMIN) == [false; 3]
         };
-        assert!(world.run_until(TIMEOUT, has_changed), "seed {seed}");
+        let is_changed = world.run_until(TIMEOUT, has_changed);
+        assert!(
+            is_changed,
+            "seed {seed}: {:?}",
+            [OBSERVER, SECOND_ADMIN].map(|it| whole(&world, it))
+        );
         world.run_for(Duration::from_secs(2));
         for index in [OBSERVER, SECOND_ADMIN] {
             world.kill(index);

@@ -106,11 +106,11 @@ fn returning_admin_ends_a_succession_by_a_change_of_the_role_for_every_seed() {
         assert!(world.run_until(LIMIT, World::one_cluster), "seed {seed}");
 
         let node = world.id(HEIR);
-        execute(&mut world, ADMIN, Command::SetRole { node, role: Role::Worker });
+        execute(&mut world, ADMIN, Command::SetRole { node, role: Role::Observer });
 
         settle_to(&mut world, LIMIT, converged::check)?;
         for index in [ADMIN, HEIR, OTHER] {
-            assert_eq!(roles(&world, index), [Some(Role::Admin), Some(Role::Worker)], "{index}");
+            assert_eq!(roles(&world, index), [Some(Role::Admin), Some(Role::Observer)], "{index}");
             assert!(world.node(index).unwrap().succession().claimants.is_empty());
         }
         Ok(())

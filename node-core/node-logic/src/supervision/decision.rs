@@ -166,6 +166,9 @@ impl DecisionInputs<'_> {
         if step_down(self.view.gossip, self.me, &desired.name).is_some() {
             return Decision::Stop(StopReason::SteppedDown);
         }
+        if self.view.roster.role(self.me) == Some(Role::Observer) {
+            return Decision::Stop(StopReason::NotPermitted);
+        }
 
         let is_outdated = hosted.status.serial < desired.intent.serial;
         if hosted.migration == MigrationStage::Arriving {

@@ -330,6 +330,9 @@ impl Supervision {
             InternalEvent::MembersChanged => {
                 self.on_partition_change(now, view);
                 self.on_readers_change();
+                if view.roster.role(self.me) == Some(Role::Observer) {
+                    self.dirty.extend(self.hosted.keys().cloned());
+                }
             }
             InternalEvent::SharedChanged(
                 SharedKey::Spec(name)
