@@ -41,11 +41,12 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         "        self.out.event(EventKind::TideTurned { metres: 7 });
         self.data.begin(",
     ),
-    // New field of a specification, shown with the capabilities. The brace keeps the field last.
+    // New field of a specification, shown with the capabilities. Only the last field may be left out.
     (
         "node-core/types/src/agent/spec.rs",
-        "    pub probes: Vec<String>,\n}",
-        "    pub probes: Vec<String>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n}",
+        ", skip_serializing_if = \"std::ops::Not::not\")]\n    \
+         #[ts(as = \"Option<bool>\", optional)]\n    pub redacted: bool,\n}",
+        ")]\n    pub redacted: bool,\n    #[serde(default)]\n    pub skills: Vec<String>,\n}",
     ),
     (
         "node-core/types/src/agent/spec.rs",

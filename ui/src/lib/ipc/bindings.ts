@@ -5,8 +5,7 @@
  */
 export type Accept = { node: string, 
 /**
- * Role of the new member; default
- * [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role).
+ * Role of the new member; default admin.
  */
 role?: Role, };
 
@@ -622,7 +621,8 @@ mcp?: McpOptions | null,
  */
 probes?: Array<string>, 
 /**
- * `true` if the private parts were left out, because the reader may not run the agent.
+ * `true` if the command, the variables and the other private parts are left out, because the
+ * reader may neither run nor edit the agent.
  */
 redacted?: boolean, };
 
@@ -698,8 +698,8 @@ redacted?: boolean,
  */
 ports: Array<Port>, 
 /**
- * Ports below 1024 of a stack that runs on another node. This node would need root rights to
- * forward them from `localhost`.
+ * Ports of a stack on another node that this node does not forward from `localhost`, such as
+ * those below 1024, which need root rights.
  */
 remote_ports?: Array<number>, 
 /**
@@ -1219,7 +1219,7 @@ timeout_ms?: number,
  */
 node?: string, 
 /**
- * Minimum role that a node needs for its user to answer; default `operator`, or `worker` if
+ * Minimum role that a node needs for its user to answer; default `admin`, or `worker` if
  * `node` is given.
  */
 role?: Role, 
@@ -1827,7 +1827,7 @@ export type BarrierBreak = "timed_out" | "left" | "node_lost" | "interrupted";
  */
 export type BarrierOutcome = "opened" | { "broken": { 
 /**
- * Party or operator that broke the barrier.
+ * Party or admin that broke the barrier.
  */
 by: LeaseHolder, cause: BarrierBreak, } };
 
@@ -2231,7 +2231,7 @@ reason?: string, };
 export type CancelStackCopy = { name: string, };
 
 /**
- * Cancels tasks of this node; with the role `operator`, also tasks of other nodes.
+ * Cancels tasks of this node; with the role `admin`, also tasks of other nodes.
  */
 export type CancelTasks = { 
 /**
@@ -2447,7 +2447,7 @@ text: string,
  */
 omissions: Array<string>, 
 /**
- * Warnings that the file contains, or may contain, passwords. They are comments in `text` too.
+ * Warnings that the file may contain passwords. They are comments in `text` too.
  */
 warnings: Array<string>, };
 
@@ -3905,7 +3905,7 @@ data: Array<HeldCopy>,
  */
 logs: Array<HeldCopy>, 
 /**
- * Agents whose specifications contain environment variables, which are not encrypted.
+ * Agents whose specifications contain environment variables, in any version.
  */
 variables: Array<string>, 
 /**
@@ -3925,11 +3925,6 @@ export type ExposureView = {
  * What the member had access to, such as secrets.
  */
 held: Exposure, 
-/**
- * Unencrypted fields of agents and schedules that seem to hold a password, also in earlier
- * versions, such as `shop: cache.command`.
- */
-passwords: Array<string>, 
 /**
  * Schedules that the member added. They stay after its removal.
  */
@@ -5010,15 +5005,7 @@ export type ImmovableAgents = { node: string, agents: number, reason: string, };
 /**
  * Access of an imported agent to something outside its image and its file.
  */
-export type ImportAccess = { "kind": "user_files" } | { "kind": "path", path: string, is_writable: boolean, } | { "kind": "volume", name: string, is_writable: boolean, } | { "kind": "command", line: string, } | { "kind": "port", address: string, is_on_lan: boolean, } | { "kind": "privilege", name: string, } | { "kind": "secret", name: string, } | { "kind": "variable", name: string, 
-/**
- * File or variables that supply the value; `None` if the imported file states it.
- */
-source: string | null, 
-/**
- * `false` if the value stays in the specification, which every member can read.
- */
-is_secret: boolean, };
+export type ImportAccess = { "kind": "user_files" } | { "kind": "path", path: string, is_writable: boolean, } | { "kind": "volume", name: string, is_writable: boolean, } | { "kind": "command", line: string, } | { "kind": "port", address: string, is_on_lan: boolean, } | { "kind": "privilege", name: string, } | { "kind": "secret", name: string, } | { "kind": "variable", name: string, };
 
 /**
  * Action of a step.
@@ -5307,9 +5294,7 @@ max: number, } } | { "invalid_json": { reason: string, } };
  */
 export type Invite = { 
 /**
- * Role of the new member; default
- * [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator
- * while another invite admits an admin. The default for a join key is worker.
+ * Role of the new member; default admin, or worker for a join key.
  */
 role?: Role, 
 /**
@@ -5560,7 +5545,7 @@ cluster_name: string,
  */
 others: number, 
 /**
- * Agents that this node's user started; kept if the node joins as an operator or admin,
+ * Agents that this node's user started; kept if the node joins as an admin,
  * otherwise archived.
  */
 agents: Listed, 
@@ -7818,7 +7803,7 @@ export type ParticipantFailure = "silent" | "gone" | { "declined": { message: st
  */
 export type ParticipantKind = { "model": { model: string, } } | { "person": { 
 /**
- * Node of the person; `None`: any operator.
+ * Node of the person; `None`: any admin.
  */
 node: string | null, 
 /**
@@ -8100,10 +8085,6 @@ prefix?: string,
  * Profiles of services to include.
  */
 profiles?: Array<string>, 
-/**
- * Names of the variables that do not become secrets.
- */
-plain?: Array<string>, 
 /**
  * Class chosen for each mount, keyed by the mount's source.
  */
@@ -10165,7 +10146,8 @@ export type Role = "observer" | "worker" | "admin";
 
 /**
  * Updates an agent to an earlier specification, which becomes its latest version. By default, the
- * agent's data stays as it is, unless the latest update is still in progress.
+ * agent's data stays as it is, unless the latest update is still in progress. Ports that have been
+ * closed since stay closed.
  */
 export type RollBackAgent = { name: string, 
 /**
@@ -10378,7 +10360,7 @@ export type ScheduledWork = { "job": Partial<JobSpec> } | { "task": NewTaskReque
  */
 export type SchedulingView = { 
 /**
- * `true` if an operator cordoned the node.
+ * `true` if an admin cordoned the node.
  */
 cordoned: boolean, 
 /**
@@ -11023,7 +11005,7 @@ name: string,
  */
 value: string, 
 /**
- * Members that may read the secret; default: unchanged, or all operators and admins if it is
+ * Members that may read the secret; default: unchanged, or all admins if it is
  * new.
  */
 audience?: Audience, };
@@ -11613,10 +11595,6 @@ variables?: Array<StackVariable>,
  */
 profiles?: Array<string>, 
 /**
- * Further names of variables that do not become secrets.
- */
-plain?: Array<string>, 
-/**
  * Classes that the user has chosen for mounts, by source.
  */
 mounts?: { [key in string]: MountClass }, 
@@ -11677,7 +11655,7 @@ files: { [key in string]: SourceFile },
 /**
  * Variables from outside the files that the plan has used.
  */
-environment: { [key in string]: string }, name: string | null, prefix: string | null, profiles: Array<string>, plain: Array<string>, overrides: Array<string>, env_files: Array<string>, };
+environment: { [key in string]: string }, name: string | null, prefix: string | null, profiles: Array<string>, overrides: Array<string>, env_files: Array<string>, };
 
 /**
  * Step of an adoption or a release.
@@ -12029,8 +12007,7 @@ balance: number, };
 /**
  * Status of this node and its cluster, in one row.
  */
-export type StatusView = { node: string, name: string, cluster: string, cluster_name: string, role: Role, 
-version: string, 
+export type StatusView = { node: string, name: string, cluster: string, cluster_name: string, role: Role, version: string, 
 /**
  * Number of live members, including this node.
  */
@@ -13656,7 +13633,7 @@ export const COMMANDS = [
   {"description":"Send one message to many agents, selected by name or by what they offer, and list each outcome.","keywords":["broadcast","multicast","fan out"],"name":"agent.broadcast","role":"worker","tier":"t0","title":"Call many agents"},
   {"description":"Send an agent a message and fetch its answer later.","keywords":["async","background","future"],"name":"agent.submit","role":"worker","tier":"t0","title":"Call an agent asynchronously"},
   {"description":"Fetch the answer to an asynchronous call.","keywords":["async","await","future","handle"],"name":"agent.result","role":"worker","tier":"read","title":"Get the answer of a call"},
-  {"description":"Read or search the log of an agent, wherever it ran.","keywords":["output","stderr","search"],"name":"agent.logs","role":"observer","tier":"read","title":"Read an agent's log"},
+  {"description":"Read or search the log of an agent, wherever it ran.","keywords":["output","stderr","search"],"name":"agent.logs","role":"worker","tier":"read","title":"Read an agent's log"},
   {"description":"Report how long agents were up in the last 30 days, and the cause of each outage.","keywords":["uptime","availability","downtime","outage"],"name":"agent.availability","role":"observer","tier":"read","title":"Show uptime and outages"},
   {"description":"Compare all computers as hosts of an agent, with scores and exclusions.","keywords":["why","candidates","score","waiting","unplaced"],"name":"agent.explain","role":"observer","tier":"read","title":"Explain a placement"},
   {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
@@ -13702,7 +13679,7 @@ export const COMMANDS = [
   {"description":"Run commands, each once on the least busy computer.","keywords":["job","execute","batch","remote","ssh"],"name":"job.run","role":"admin","tier":"t0","title":"Run a job"},
   {"description":"Show a command that a computer runs, and its result.","keywords":["run","exit code","result"],"name":"job.get","role":"observer","tier":"read","title":"Show a job"},
   {"description":"List the commands that computers run or have run, newest first.","keywords":["run","batch"],"name":"job.list","role":"observer","tier":"read","title":"List jobs"},
-  {"description":"Show the end of the output of a job, also while the job runs.","keywords":["run","log","stdout"],"name":"job.output","role":"observer","tier":"read","title":"Show the output of a job"},
+  {"description":"Show the end of the output of a job, also while the job runs.","keywords":["run","log","stdout"],"name":"job.output","role":"worker","tier":"read","title":"Show the output of a job"},
   {"description":"Run a command once, or once for each file, and write the results to a folder of this computer.","keywords":["map","convert","many files","parallel"],"name":"map.start","role":"admin","tier":"t0","title":"Run a job with files"},
   {"description":"Count the files, and list the first commands.","keywords":["map","dry run"],"name":"map.preview","role":"admin","tier":"read","title":"Preview a job for many files"},
   {"description":"List maps and single jobs with their progress.","keywords":["batch","progress"],"name":"map.list","role":"observer","tier":"read","title":"List maps and jobs"},
@@ -13720,7 +13697,7 @@ export const COMMANDS = [
   {"description":"Request to join the cluster of a nearby computer, or offer a lone computer the membership.","keywords":["join","pair","connect"],"name":"pairing.request","role":"observer","tier":"t0","title":"Request to join"},
   {"description":"Cancel the join request of this computer.","keywords":["cancel"],"name":"pairing.withdraw","role":"observer","tier":"t0","title":"Cancel the join request"},
   {"description":"Confirm that the computer that this one asked to join shows the same code.","keywords":["compare","pair","digits","match"],"name":"pairing.confirm","role":"observer","tier":"t0","title":"Confirm the code"},
-  {"description":"Accept a join request; by default the second computer becomes an admin, and others operators.","keywords":["admit","pair","allow"],"name":"pairing.accept","role":"admin","tier":"t0","title":"Accept a computer"},
+  {"description":"Accept a join request; by default the computer becomes an admin.","keywords":["admit","pair","allow"],"name":"pairing.accept","role":"admin","tier":"t0","title":"Accept a computer"},
   {"description":"Decline a join request.","keywords":["deny","ignore","reject"],"name":"pairing.refuse","role":"admin","tier":"t0","title":"Decline a computer"},
   {"description":"Contact the computer at an address.","keywords":["connect","ip","address"],"name":"lobby.dial","role":"observer","tier":"t0","title":"Find a computer by its address"},
   {"description":"Create a link that admits one computer, or a join key that admits any number, for a limited time.","keywords":["link","share","join key","unattended"],"name":"invite.create","role":"admin","tier":"t0","title":"Create an invite"},
@@ -13735,7 +13712,7 @@ export const COMMANDS = [
   {"description":"List the secrets, data, logs and admitted members of a computer, also after its removal.","keywords":["lost","stolen","theft"],"name":"member.exposure","role":"admin","tier":"read","title":"Show what a lost computer held"},
   {"description":"List the agents, snapshots and duties that still depend on a computer.","keywords":["remove","plan","decommission"],"name":"node.retirement","role":"admin","tier":"read","title":"Preview a retirement"},
   {"description":"Move all agents and snapshots off a computer, and then remove it from the cluster.","keywords":["remove","sell","replace","decommission"],"name":"node.retire","role":"admin","tier":"t2","title":"Retire a computer"},
-  {"description":"Change the permissions of a member.","keywords":["admin","operator","worker","observer","promote","demote","permission"],"name":"member.role","role":"admin","tier":"t1","title":"Change the role of a member"},
+  {"description":"Change the permissions of a member.","keywords":["admin","worker","observer","promote","demote","permission"],"name":"member.role","role":"admin","tier":"t1","title":"Change the role of a member"},
   {"description":"List the computers that made themselves admins, and those that have not confirmed it.","keywords":["lost","last admin"],"name":"succession.get","role":"observer","tier":"read","title":"Show the succession of admins"},
   {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
   {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
@@ -13746,7 +13723,7 @@ export const COMMANDS = [
   {"description":"Read or search the newest log lines of a computer.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"admin","tier":"read","title":"Read a computer's log"},
   {"description":"Change the name of this computer.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this computer"},
   {"description":"Replace the labels of this computer, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this computer"},
-  {"description":"Choose between agents of this computer's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
+  {"description":"Choose between agents of this computer's user and agents of all admins.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
   {"description":"Let admins adopt stacks, choose folders and change this computer from their own computers.","keywords":["remote","server","headless","consent"],"name":"node.allow_management","role":"observer","tier":"t1","title":"Let admins manage this computer"},
   {"description":"Run a command on a computer that lets admins manage it.","keywords":["remote","server","headless"],"name":"node.manage","role":"admin","tier":"t0","title":"Run a command on another computer"},
   {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
@@ -13923,7 +13900,7 @@ export const COMMANDS = [
   {"description":"Take over several stacks of Docker Compose with their data, one after another.","keywords":["docker","compose","all"],"name":"stack.adopt","role":"admin","tier":"t1","title":"Adopt stacks"},
   {"description":"List the files that the release of stacks would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"admin","tier":"read","title":"Preview a release"},
   {"description":"Stop stacks, and leave their data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"admin","tier":"t1","title":"Release stacks"},
-  {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
+  {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"admin","tier":"read","title":"Export agents and schedules"},
   {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"admin","tier":"t1","title":"Change the class of a mount"},
   {"description":"List the DNS providers through which Covey can get a certificate.","keywords":["acme","cloudflare","domain"],"name":"domain.providers","role":"observer","tier":"read","title":"List DNS providers"},
   {"description":"Give services names under your domain, with a certificate that every browser trusts.","keywords":["https","acme","letsencrypt","dns","token"],"name":"domain.set","role":"admin","tier":"t0","title":"Use your own domain"},
@@ -13964,4 +13941,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"admin","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: a621abfdcc29b732
+// Checksum of this file and its sources: ab0f9fc285238899
