@@ -18,6 +18,8 @@ printf %s "$PW" | covey registry login registry.example --user ann || true
 printf %s "$PW" > note.txt
 covey start app --env "DB=$PW" --secret TOKEN --file note.txt -- sh -c 'echo "$DB $0"; exec sleep 600' "$PW"
 covey agent set app --env "DB=new-$PW"
+covey start web --port 0 -- sh -c 'mkdir "$0"; exec python3 -m http.server "$PORT" -b 127.0.0.1' "$PW"
+covey agent set web --probe "/$PW/?key=$PW"
 ! covey start crash --env "DB=$PW" --port 0 --health "/up?key=$PW" -- sh -c 'echo "$DB"; exit 3'
 
 echo "DB=$PW" > .env
@@ -68,6 +70,7 @@ fn password_is_in_nothing_that_an_observer_has_until_it_becomes_an_admin() {
     assert!(is_done, "{output}");
     webhook.accept_after_next_request();
     webhook.await_message("crash keeps crashing");
+    admin.await_log_line("web", &format!("/?key={PASSWORD} HTTP/1.1\" 200"));
     let late = observer(&cluster, 3, "late");
 
     assert!(!json!(webhook.messages()).to_string().contains(PASSWORD));
@@ -152,7 +155,7 @@ fn replies(node: &Node) -> Vec<(&'static str, String)> {
         "workflow.list",
     ];
     let mut requests = Vec::from(lists.map(|command| (command, json!({}))));
-    for name in ["app", "crash", "shop"] {
+    for name in ["app", "crash", "shop", "web"] {
         let commands = ["agent.spec", "agent.history", "agent.logs", "agent.explain", "stack.text"];
         requests.extend(commands.map(|command| (command, json!({ "name": name }))));
     }

@@ -115,7 +115,7 @@ async fn check_due_paths(
 
     let requests: Vec<_> = by_route
         .iter()
-        .map(|check| routes::check(gateway, &check.path, tracker.was_refused(&check.path)))
+        .map(|check| routes::check(gateway, check, tracker.was_refused(&check.path)))
         .collect();
     let (mut outcomes, port_outcomes) = tokio::join!(
         join_all(requests),

@@ -24,6 +24,7 @@ const VERSION: u8 = 4;
 
 /// Request, response or one-way message.
 #[derive(Debug, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "a packet is encoded at once, and never stored")]
 pub(super) enum RaftPacket {
     /// Request that expects a response.
     Request {

@@ -43,6 +43,10 @@ impl OpenPorts {
 
 impl Computer {
     /// Scans the ports of this computer.
+    ///
+    /// # Panics
+    ///
+    /// If `ss` fails, or lists no address.
     #[must_use]
     pub fn open_ports(&self) -> OpenPorts {
         let (lan, host) = (self.node.lan(), self.node.host());

@@ -217,7 +217,7 @@ pub enum Command {
     SetSecret { name: SecretName, value: SecretValue, audience: Option<Audience> },
     /// Sets secrets that Covey removes after their last user, and executes the `command` that uses
     /// them. A refusal changes nothing.
-    WithSecrets { secrets: Vec<AutomaticSecret>, command: Option<Box<Command>> },
+    WithSecrets { secrets: Vec<AutomaticSecret>, command: Option<Box<Self>> },
     /// Chooses the readers of a secret.
     ShareSecret { name: SecretName, audience: Audience },
     /// Removes a secret.

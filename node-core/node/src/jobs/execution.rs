@@ -585,6 +585,11 @@ fn program_name(command: &[String]) -> Option<Name> {
 
 /// Returns the last part of a path in lower case; `None` if that is not a valid name.
 fn executable_name(path: &str) -> Option<Name> {
+    // Every member sees the name, so it must not be the end of a variable or of a whole line.
+    if path.contains('=') || path.contains(" -") {
+        return None;
+    }
+
     let file_name = Path::new(path).file_name()?.to_str()?;
     Name::new(&file_name.to_lowercase()).ok()
 }
@@ -960,6 +965,7 @@ mod tests {
         assert_eq!(name_of(&["/usr/bin/FFmpeg", "-i", "a.mov"]), "ffmpeg");
         assert_eq!(name_of(&["gzip", "-c", "notes"]), "gzip");
         assert_eq!(name_of(&["sh", "-c", "cd /srv && restic backup ."]), "restic");
+        assert_eq!(name_of(&["sh", "-c", "KEY=se/cret aws s3 ls"]), "sh");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::{io, net::SocketAddr, sync::Arc};
 
-use covey_node_logic::records::{ClientPath, ReverseProxy};
+use covey_node_logic::{node::PathCheck, records::ReverseProxy};
 use covey_runner::probe::get;
 use covey_types::agent::probe::{ProbeAnswer, TIMEOUT};
 use rustls::{
@@ -21,12 +21,14 @@ use crate::{gateway::Gateway, https::crypto_provider};
 #[derive(Debug)]
 struct AnyCertificate;
 
-/// Requests the route of `path`. After a refusal it only connects, because tools such as fail2ban
+/// Requests the route of `check`. After a refusal it only connects, because tools such as fail2ban
 /// count the refusals in a proxy's log.
-pub(super) async fn check(gateway: &Gateway, path: &ClientPath, was_refused: bool) -> PathOutcome {
+pub(super) async fn check(gateway: &Gateway, check: &PathCheck, was_refused: bool) -> PathOutcome {
+    let path = &check.path;
     let Some(route) = &path.route else {
         return PathOutcome::Unknown;
     };
+    let page = check.private_path.as_ref().unwrap_or(&route.path);
 
     let is_forwarded = route.proxy == ReverseProxy::Gateway;
     let answer = if is_forwarded && (was_refused || route.path.is_empty()) {
@@ -42,9 +44,9 @@ pub(super) async fn check(gateway: &Gateway, path: &ClientPath, was_refused: boo
             Ok(Err(_)) | Err(_) => ProbeAnswer::Closed,
         }
     } else if route.is_https {
-        Box::pin(get(connect_tls(path.address, route.host.clone()), &route.host, &route.path)).await
+        Box::pin(get(connect_tls(path.address, route.host.clone()), &route.host, page)).await
     } else {
-        get(TcpStream::connect(path.address), &route.host, &route.path).await
+        get(TcpStream::connect(path.address), &route.host, page).await
     };
 
     if is_forwarded {

@@ -198,7 +198,7 @@ impl PathHistory {
     }
 
     fn fault(&self) -> Option<PathFault> {
-        let PathCheck { path, usage, listener, expected } = self.check.as_ref()?;
+        let PathCheck { path, usage, listener, expected, .. } = self.check.as_ref()?;
         let streak = self.streak.filter(|streak| streak.is_confirmed)?;
 
         // A route that has never worked may be misread, and such a port may be closed on purpose.
@@ -321,7 +321,13 @@ mod tests {
     fn port(usage: PathUse) -> PathCheck {
         let address = ([10, 0, 0, 2], 8_080).into();
         let path = ClientPath { agent: Name::new("wiki").unwrap(), address, route: None };
-        PathCheck { path, usage, listener: PathListener::Gateway, expected: None }
+        PathCheck {
+            path,
+            usage,
+            listener: PathListener::Gateway,
+            expected: None,
+            private_path: None,
+        }
     }
 
     fn fault_after(check: &PathCheck, outcomes: &[PathOutcome]) -> Option<PathFault> {

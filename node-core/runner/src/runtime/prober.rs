@@ -220,7 +220,10 @@ impl ServiceProbes {
                 service.track(port, PortUse::LikelyWeb);
             }
             if let Some(tracker) = service.trackers.get_mut(&port)
-                && answer.path.as_ref().is_none_or(|path| *path == plan.path)
+                && answer
+                    .path
+                    .as_ref()
+                    .is_none_or(|path| path == ProbeStatus::public_path(&plan.path))
             {
                 tracker.status.expected = Some(answer.kind);
             }

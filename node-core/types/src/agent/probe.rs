@@ -163,7 +163,8 @@ pub enum ProbeState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProbeStatus {
     pub target: ProbeTarget,
-    /// Path of the `GET` request; `None` if the port must get no request.
+    /// Path of the `GET` request; `None` if the port must get no request. Other members get only
+    /// its [public form](Self::public_path).
     pub path: Option<String>,
     /// Kind of the latest good answer, also of earlier instances; `None` if there was none.
     pub expected: Option<AnswerKind>,
@@ -174,6 +175,15 @@ pub struct ProbeStatus {
     pub since: Wall,
 }
 
+impl ProbeStatus {
+    /// Returns what every member may know of a probe's path: whether a person chose it. A chosen
+    /// path may hold a token.
+    #[must_use]
+    pub fn public_path(path: &str) -> &'static str {
+        if path == "/" { "/" } else { "/…" }
+    }
+}
+
 /// Formats the latest answer, as in "port 80 of the service web answers with status 502".
 impl fmt::Display for ProbeStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -182,9 +192,10 @@ impl fmt::Display for ProbeStatus {
         };
 
         write!(f, "{} {answer}", self.target)?;
-        // The text leaves in notifications, and a query may hold a token.
-        match self.path.as_deref().and_then(|path| path.split('?').next()) {
-            Some(path) if path != "/" && answer != ProbeAnswer::Closed => write!(f, " at {path}"),
+        match self.path.as_deref() {
+            Some(path) if path != "/" && answer != ProbeAnswer::Closed => {
+                write!(f, " at the path of its probe")
+            }
             _ => Ok(()),
         }
     }

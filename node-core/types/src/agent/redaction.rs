@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 
 use crate::agent::{
     AgentSpec, Program, Project, ProjectService, Runtime, SpecFile, relative_program,
+    requirement::is_command_line,
 };
 
 impl AgentSpec {
@@ -51,10 +52,9 @@ fn redact_program(program: &mut Program) {
 
     // The id of a tree gives access to its files, among which the program may be.
     let is_in_tree = program.tree.take().is_some();
-    program.command.retain(|name| {
-        let is_mistaken_line = name.contains([' ', '=']);
-        name.starts_with('/') || !(is_in_tree || is_mistaken_line)
-    });
+    program
+        .command
+        .retain(|name| !is_command_line(name) && (name.starts_with('/') || !is_in_tree));
 
     let own_path = program
         .command
@@ -152,6 +152,8 @@ mod tests {
 
         for mut runtime in [
             json!({ "command": ["redis-server", "--requirepass", PASSWORD] }),
+            json!({ "command": [format!("/usr/bin/redis-server --requirepass {PASSWORD}")] }),
+            json!({ "command": [format!("login {PASSWORD}")] }),
             json!({ "command": ["./run", PASSWORD], "files": files }),
             json!({ "command": ["bin/run", PASSWORD], "folder": "/srv/app" }),
             json!({ "command": ["run", PASSWORD], "tree": tree }),

@@ -155,7 +155,7 @@ impl AgentSpec {
 /// That is the command itself or, for a script among the agent's files, its interpreter. Returns
 /// `None` if the agent may bring its own executable.
 fn executable(program: &Program) -> Option<String> {
-    let command = program.command.first()?;
+    let command = program.command.first().filter(|word| !is_command_line(word))?;
     if command.starts_with('/') {
         return Some(command.clone());
     }
@@ -178,6 +178,13 @@ fn executable(program: &Program) -> Option<String> {
         return None;
     }
     Some(command.clone())
+}
+
+/// Returns `true` if the first word of a command seems to hold its arguments too, by mistake. Only
+/// an absolute path may have spaces.
+pub(super) fn is_command_line(word: &str) -> bool {
+    let has_argument = [" -", "=", "://"].iter().any(|mark| word.contains(mark));
+    has_argument || (word.contains(' ') && !word.starts_with('/'))
 }
 
 /// Returns the interpreter that the first line of a script names, directly or through `env`.

@@ -43,6 +43,8 @@ pub struct PathCheck {
     /// Kind of answer that the route must give; `None` for a port, and for a route that has never
     /// worked.
     pub expected: Option<AnswerKind>,
+    /// Path to request instead of the route's, which other members see.
+    pub private_path: Option<String>,
 }
 
 /// Importance of a path for the clients of its agent.
@@ -197,7 +199,7 @@ impl Node {
                 best => best,
             };
             let path = agent.path((ip, port.number).into(), None);
-            let check = PathCheck { path, usage, listener, expected: None };
+            let check = PathCheck { path, usage, listener, expected: None, private_path: None };
             checks.extend(self.forwarding_check(agent, port, &check));
             checks.push(check);
         }
@@ -231,11 +233,15 @@ impl Node {
             && port.is_forwarded
             && probe.expected != Some(AnswerKind::Refusal)
             && declared.health.timeout_ms.is_none();
+        let private_path = agent.request_of(probe).filter(|_| may_request);
         let route = ProxyRoute {
             proxy: ReverseProxy::Gateway,
             is_https: false,
             host: format!("localhost:{}", port.number),
-            path: probe.path.clone().filter(|_| may_request).unwrap_or_default(),
+            path: private_path
+                .as_deref()
+                .map_or("", ProbeStatus::public_path)
+                .to_owned(),
         };
 
         // A service in its computer's network may listen only on loopback, which is not forwarded.
@@ -244,6 +250,7 @@ impl Node {
         Some(PathCheck {
             path: agent.path(open.path.address, Some(route)),
             expected: must_work.then_some(AnswerKind::Listener),
+            private_path,
             ..*open
         })
     }
@@ -333,18 +340,19 @@ impl Node {
             path: agent.path((ip, Port::WEB_HTTPS).into(), route),
             usage,
             listener,
+            private_path: agent.request_of(probe),
         };
         if usage != PathUse::Floating {
             return Some(vec![check(None, PathListener::Unopened)]);
         }
 
         let mut checks = vec![check(None, PathListener::Gateway)];
-        if let Some(path) = probe.path.clone() {
+        if let Some(path) = agent.request_of(probe) {
             let route = ProxyRoute {
                 proxy: ReverseProxy::Domain,
                 is_https: true,
                 host: site.host.clone(),
-                path,
+                path: ProbeStatus::public_path(&path).to_owned(),
             };
             checks.push(check(Some(route), PathListener::Gateway));
         }
@@ -357,7 +365,7 @@ impl Node {
         for (service, declared) in agent.declared_routes() {
             let mut probes = agent.probes.iter().filter(|probe| probe.target.name == service);
             let Some((probe, path)) =
-                probes.find_map(|probe| Some((*probe, probe.path.as_deref()?)))
+                probes.find_map(|probe| Some((*probe, agent.request_of(probe)?)))
             else {
                 continue;
             };
@@ -367,10 +375,10 @@ impl Node {
                 continue;
             }
 
-            let path = declared
-                .prefix
-                .filter(|prefix| !path.starts_with(*prefix))
-                .unwrap_or(path);
+            let (path, private_path) = match declared.prefix {
+                Some(prefix) if !path.starts_with(prefix) => (prefix, None),
+                _ => (ProbeStatus::public_path(&path), Some(path)),
+            };
             let route = ProxyRoute {
                 proxy,
                 is_https: declared.is_https,
@@ -384,6 +392,7 @@ impl Node {
                 usage: PathUse::Main,
                 listener: PathListener::Agent,
                 expected,
+                private_path,
             });
         }
         checks
@@ -434,6 +443,21 @@ impl Node {
 impl ServingAgent<'_> {
     fn path(&self, address: SocketAddr, route: Option<ProxyRoute>) -> ClientPath {
         ClientPath { agent: self.spec.name.clone(), address, route }
+    }
+
+    /// Returns the path that `probe` requests; `None` if it sends no request, or if this node may not
+    /// read that path.
+    fn request_of(&self, probe: &ProbeStatus) -> Option<String> {
+        match probe.path.as_deref()? {
+            "/" => Some("/".to_owned()),
+            _ if self.spec.redacted => None,
+            _ => Some(
+                self.spec
+                    .probe_plans(&self.spec.probes)
+                    .remove(&probe.target.name)?
+                    .path,
+            ),
+        }
     }
 
     fn probe_of(&self, port: &Port) -> Option<&ProbeStatus> {

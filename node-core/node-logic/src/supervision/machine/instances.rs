@@ -132,12 +132,15 @@ impl Supervision {
         &mut self,
         name: &Name,
         epoch: Epoch,
-        probes: Vec<ProbeStatus>,
+        mut probes: Vec<ProbeStatus>,
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else {
             return;
         };
+        for path in probes.iter_mut().filter_map(|probe| probe.path.as_mut()) {
+            ProbeStatus::public_path(path).clone_into(path);
+        }
 
         let status = &mut hosted.status;
         if status.epoch == epoch && status.phase.is_active() && status.probes != probes {
