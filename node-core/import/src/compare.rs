@@ -444,7 +444,7 @@ fn own_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
 fn mask_variables(changes: &mut [FieldChange]) {
     for change in changes.iter_mut().filter(|change| change.field.contains(".env.")) {
         for value in change.before.iter_mut().chain(&mut change.after) {
-            crate::plan::MASK.clone_into(value);
+            crate::files::MASK.clone_into(value);
         }
     }
 }

@@ -14,6 +14,9 @@ use std::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+/// Text in place of a value that is not shown.
+pub(crate) const MASK: &str = "••••••";
+
 /// Maximum size of a file, in bytes. Even large compose files have only 50 kB, but an exported
 /// cluster also embeds its programs' files. The whole file still has to fit into one request.
 const MAX_FILE_LEN: u64 = 2 << 20;

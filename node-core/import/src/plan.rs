@@ -23,10 +23,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 pub use self::adoption::{Adoption, WrittenFiles};
-use crate::{schedule::ImportedSchedule, stack::StackSources};
-
-/// Text in place of a value that is not shown.
-pub(crate) const MASK: &str = "••••••";
+use crate::{files::MASK, schedule::ImportedSchedule, stack::StackSources};
 
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub const SERVER_START_MS: u64 = 60_000;

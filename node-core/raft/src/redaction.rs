@@ -20,11 +20,11 @@ use std::{
 
 use covey_cluster_logic::cluster_state::{ClusterState, ProposalEntry};
 use covey_types::{NodeId, wire};
-use openraft::{EntryPayload, async_runtime::WatchReceiver as _, raft::AppendEntriesRequest};
+use openraft::{EntryPayload, raft::AppendEntriesRequest};
 use tokio::sync::watch;
 
 use super::{
-    MembershipSnapshot, RaftGroup,
+    MembershipSnapshot,
     packet::RaftRequest,
     state_machine::StateMachine,
     types::{ProposalBatch, RaftId, Snapshot, Types},
@@ -52,7 +52,7 @@ impl RedactionMark {
         self.folder.get_or_init(|| folder.to_owned());
     }
 
-    fn is_set(&self) -> bool {
+    pub(super) fn is_set(&self) -> bool {
         self.is_set.load(Ordering::Relaxed)
     }
 
@@ -60,48 +60,18 @@ impl RedactionMark {
         self.awaits_replacement.load(Ordering::Relaxed)
     }
 
+    pub(super) fn request_replacement(&self) {
+        self.awaits_replacement.store(true, Ordering::Relaxed);
+    }
+
     /// Sets the mark durably. That blocks for two flushes, once in the life of a store.
-    fn set(&self) -> io::Result<()> {
+    pub(super) fn set(&self) -> io::Result<()> {
         if let Some(folder) = self.folder.get().filter(|_| !self.is_set()) {
             File::create(folder.join(MARK_FILE))?.sync_all()?;
             covey_os::folder::sync(folder)?;
         }
         self.is_set.store(true, Ordering::Relaxed);
         Ok(())
-    }
-}
-
-impl RaftGroup {
-    /// Returns `false` if `request` does not fit this store. It then gets no response.
-    pub(super) fn fits_store(&self, request: &RaftRequest) -> bool {
-        let (vote, is_altered) = match request {
-            RaftRequest::RedactedAppend { append, is_altered } => (append.vote, *is_altered),
-            RaftRequest::RedactedInstall { chunk, is_altered } => (chunk.vote, *is_altered),
-            _ if !self.redaction.is_set() => return true,
-            RaftRequest::Append(_) | RaftRequest::Install(_) => {
-                self.redaction.awaits_replacement.store(true, Ordering::Relaxed);
-                return false;
-            }
-            RaftRequest::Vote(_) | RaftRequest::PreVote { .. } | RaftRequest::TimeoutNow => {
-                return false;
-            }
-            _ => return true,
-        };
-
-        // openraft stores nothing from a deposed leader, and tells it the later vote.
-        let is_deposed = vote < self.raft.metrics().borrow_watched().vote;
-        if !is_altered || is_deposed || self.redaction.is_set() {
-            return true;
-        }
-
-        // The leader may not know yet that this node has another role.
-        if self.membership.borrow().may_vote(self.me) {
-            return false;
-        }
-        self.redaction
-            .set()
-            .inspect_err(|error| tracing::warn!(%error, "cannot mark the Raft store as redacted"))
-            .is_ok()
     }
 }
 

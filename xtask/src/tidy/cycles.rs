@@ -39,6 +39,7 @@ const LAYERS: &[&str] = &[
     "preflight",
     "images",
     "stack_services",
+    "unused_secrets",
     "exec",
     "power",
     "retirement",

@@ -18,10 +18,7 @@ use super::{
     StackSources,
     sources::{is_public, public_text},
 };
-use crate::{
-    files::{FileRole, SourceFile},
-    plan::MASK,
-};
+use crate::files::{FileRole, MASK, SourceFile};
 
 /// Number of unchanged lines around a change, as in `diff -u`.
 const CONTEXT_LINES: usize = 3;

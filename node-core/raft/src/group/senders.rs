@@ -14,6 +14,38 @@ use crate::{
 };
 
 impl RaftGroup {
+    /// Returns `false` if `request` does not fit this store. It then gets no response.
+    pub(crate) fn fits_store(&self, request: &RaftRequest) -> bool {
+        let (vote, is_altered) = match request {
+            RaftRequest::RedactedAppend { append, is_altered } => (append.vote, *is_altered),
+            RaftRequest::RedactedInstall { chunk, is_altered } => (chunk.vote, *is_altered),
+            _ if !self.redaction.is_set() => return true,
+            RaftRequest::Append(_) | RaftRequest::Install(_) => {
+                self.redaction.request_replacement();
+                return false;
+            }
+            RaftRequest::Vote(_) | RaftRequest::PreVote { .. } | RaftRequest::TimeoutNow => {
+                return false;
+            }
+            _ => return true,
+        };
+
+        // openraft stores nothing from a deposed leader, and tells it the later vote.
+        let is_deposed = vote < self.raft.metrics().borrow_watched().vote;
+        if !is_altered || is_deposed || self.redaction.is_set() {
+            return true;
+        }
+
+        // The leader may not know yet that this node has another role.
+        if self.membership.borrow().may_vote(self.me) {
+            return false;
+        }
+        self.redaction
+            .set()
+            .inspect_err(|error| tracing::warn!(%error, "cannot mark the Raft store as redacted"))
+            .is_ok()
+    }
+
     /// Returns `true` if `sender` may send the request. `to` is the Raft id that the sender
     /// believes this node to have; `None` if it names none.
     pub(crate) fn accepts_request(
