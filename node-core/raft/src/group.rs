@@ -222,8 +222,7 @@ impl RaftGroup {
     ) -> Result<Arc<Self>, ConsensusError> {
         let LoadedStore { id, log, state, overlay } = store;
         let calls = Arc::new(RaftCalls::new(transport, group_id)?);
-        let redaction =
-            Some(RedactionRule { membership: membership.clone(), state: state.clone() });
+        let redaction = Some(redaction_rule(membership.clone(), state.clone()));
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone(), redaction };
 
         let create = Raft::new(id, Arc::new(config), links, log.clone(), state.clone());
@@ -909,4 +908,15 @@ pub(super) fn leader_of(metrics: &Metrics) -> Option<(RaftId, NodeId)> {
     let leader = metrics.current_leader?;
     let peer = metrics.membership_config.membership().get_node(&leader)?;
     Some((leader, peer.node()))
+}
+
+/// Returns the rule that an observer gets the redacted log, unless the group depends on its vote.
+fn redaction_rule(
+    membership: watch::Receiver<MembershipSnapshot>,
+    state: StateMachine,
+) -> RedactionRule {
+    RedactionRule(Arc::new(move |id, node| {
+        let may_vote = membership.borrow().may_vote(node);
+        !may_vote && !state.is_voter(id)
+    }))
 }

@@ -9,11 +9,12 @@
 //! - The leader makes no voter of a member that has not acknowledged the whole log since.
 
 use std::{
+    fmt,
     fs::File,
     io,
     path::{Path, PathBuf},
     sync::{
-        OnceLock,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -21,12 +22,9 @@ use std::{
 use covey_cluster_logic::cluster_state::{ClusterState, ProposalEntry};
 use covey_types::{NodeId, wire};
 use openraft::{EntryPayload, raft::AppendEntriesRequest};
-use tokio::sync::watch;
 
 use super::{
-    MembershipSnapshot,
     packet::RaftRequest,
-    state_machine::StateMachine,
     types::{ProposalBatch, RaftId, Snapshot, Types},
 };
 
@@ -76,17 +74,18 @@ impl RedactionMark {
 }
 
 /// Decides which members get the redacted log.
-#[derive(Clone, Debug)]
-pub(super) struct RedactionRule {
-    pub(super) membership: watch::Receiver<MembershipSnapshot>,
-    pub(super) state: StateMachine,
-}
+#[derive(Clone)]
+pub(super) struct RedactionRule(pub(super) Arc<dyn Fn(RaftId, NodeId) -> bool + Send + Sync>);
 
 impl RedactionRule {
-    /// Returns `true` for an observer, unless the group still depends on its vote.
     pub(super) fn applies_to(&self, id: RaftId, node: NodeId) -> bool {
-        let may_vote = self.membership.borrow().may_vote(node);
-        !may_vote && !self.state.is_voter(id)
+        (self.0)(id, node)
+    }
+}
+
+impl fmt::Debug for RedactionRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("RedactionRule")
     }
 }
 
