@@ -116,7 +116,7 @@ test("update that fails the chosen probe waits, and goes back on request", async
     await press("Apply 1 change");
     await expect(page.getByLabel("Probe path")).toBeHidden();
     await go(page, "#/agents/shop");
-    await expect(probes).toContainText(/Up: .*\/cart/);
+    await expect(probes).toContainText(/Up: .*of its probe/);
     await expect.poll(readState).toBe("current");
     await waitUntilRecorded(node, "shop");
 
@@ -130,6 +130,6 @@ test("update that fails the chosen probe waits, and goes back on request", async
     await page.getByRole("button", { name: "Go back now" }).click();
     await press("Go back now", page.getByRole("dialog"));
     await expect.poll(readState).toBe("failed");
-    await expect(probes).toContainText(/Up: .*\/cart/);
+    await expect(probes).toContainText(/Up: .*of its probe/);
   });
 });
