@@ -39,10 +39,11 @@ fn upgrade_keeps_members_agents_and_secrets_and_makes_the_operator_an_admin() {
     }
     nodes.iter().for_each(|node| await_members(node, 4));
     let folder = tempfile::tempdir().unwrap();
+    let work = format!("covey() {{ '{}' \"$@\"; }}\n{WORK}", old.display());
     let (is_done, output) =
         await_ok("the cluster has a leader", || nodes[1].ask("schedule.list", &json!({})))
             .is_array()
-            .then(|| nodes[1].shell(folder.path(), WORK))
+            .then(|| nodes[1].shell(folder.path(), &work))
             .unwrap();
     assert!(is_done, "{output}");
 
