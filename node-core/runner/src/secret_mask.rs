@@ -16,23 +16,39 @@ pub(super) struct SecretMask {
 }
 
 impl SecretMask {
-    /// Minimum length in bytes of a secret line that is masked. Shorter ones would also match by
-    /// chance.
-    const MIN_LEN: usize = 8;
+    /// Minimum length in bytes of a masked secret. A shorter one is part of too many words.
+    const MIN_LEN: usize = 4;
+    /// Minimum length in bytes of a text that is unlikely to occur by chance.
+    const DISTINCT_LEN: usize = 8;
     /// Text that replaces a secret.
     const MASK: &str = "***";
 
     /// Creates a mask. Logs consist of lines, so a value of several lines is masked line by line.
     pub(super) fn new(secrets: &[(SecretName, SecretValue)]) -> Self {
-        let mut lines: Vec<_> = secrets
-            .iter()
-            .flat_map(|(_, value)| value.reveal().split(['\r', '\n']))
-            .filter(|line| line.len() >= Self::MIN_LEN)
-            .filter_map(|line| SecretValue::new(line.to_owned()).ok())
-            .collect();
+        let mut lines = Vec::new();
+        for (_, value) in secrets {
+            let text = value.reveal().trim_end_matches(['\r', '\n']);
+            for line in text.split(['\r', '\n']) {
+                // A short line of a file, such as `server:`, is no password.
+                let min_len = if line == text {
+                    Self::MIN_LEN
+                } else {
+                    Self::DISTINCT_LEN
+                };
+                if line.len() >= min_len {
+                    lines.extend(SecretValue::new(line.to_owned()));
+                }
+            }
+        }
 
         lines.sort_by_key(|line| std::cmp::Reverse(line.reveal().len()));
         Self { lines: lines.into() }
+    }
+
+    /// Returns the mask for data that programs read, which a match by chance would falsify.
+    pub(super) fn for_data(&self) -> Self {
+        let is_distinct = |line: &&SecretValue| line.reveal().len() >= Self::DISTINCT_LEN;
+        Self { lines: self.lines.iter().filter(is_distinct).cloned().collect() }
     }
 
     /// Masks all secrets in `text`.
@@ -115,7 +131,7 @@ impl StreamMask {
         seal: impl Fn(&SecretValue) -> io::Result<Vec<u8>>,
     ) -> io::Result<Self> {
         let mut replacements = Vec::new();
-        for line in mask.lines.iter() {
+        for line in mask.for_data().lines.iter() {
             replacements.push((line.clone(), seal(line)?));
         }
         Ok(Self { replacements, rest: Vec::new() })
@@ -202,12 +218,23 @@ mod tests {
 
     #[test]
     fn secrets_are_masked_as_a_whole() {
-        let mask = mask(&["correct horse", "the correct horse", "short", "first line\nlast line"]);
+        let mask = mask(&["correct horse", "the correct horse", "first line\nlast line"]);
         let masked = |text: &str| mask.apply(text.to_owned());
 
         assert_eq!(masked("a correct horse, the correct horse"), "a ***, ***");
         assert_eq!(masked("first line and last line"), "*** and ***");
-        assert_eq!(masked("short"), "short");
+    }
+
+    #[test]
+    fn short_password_is_masked_in_text_and_not_in_data() {
+        let mask = mask(&["hunter2", "4711\n", "yes", "server:\n  a: b"]);
+        let text = "server: yes, -phunter2 4711";
+        let mut errors = StreamMask::new(&mask);
+        let mut output = StreamMask::sealing(&mask, |_| Ok(Vec::new())).unwrap();
+
+        assert_eq!(mask.apply(text.to_owned()), "server: yes, -p*** ***");
+        assert_eq!(errors.apply(text.as_bytes(), true), b"server: yes, -p*** ***");
+        assert_eq!(output.apply(text.as_bytes(), true), text.as_bytes());
     }
 
     #[test]

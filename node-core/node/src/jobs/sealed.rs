@@ -1,6 +1,6 @@
 //! Secrets in the standard output of jobs.
 //!
-//! Every member can read a job's output, so the output must not reveal a secret. Replacing secrets
+//! Every worker can read a job's output, so the output must not reveal a secret. Replacing secrets
 //! with `***` is not enough: the output may be a database dump or an archive, which that would
 //! corrupt. Each secret is therefore *sealed*: encrypted so that only the submitter can restore it.
 //! It is stored as a marker with the job's id, an [`Envelope`] in base64, and a null byte.

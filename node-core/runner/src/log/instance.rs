@@ -74,6 +74,11 @@ impl InstanceLog {
         self.mask.apply_to_json(json)
     }
 
+    /// Like [`Self::masked_json`], for a text in which a name must not be masked by chance.
+    pub(crate) fn masked_data(&self, json: &[u8]) -> Vec<u8> {
+        self.mask.for_data().apply_to_json(json)
+    }
+
     /// Appends a line; a repetition of the last line only increments its count.
     pub(crate) fn write(&self, stream: LogStream, text: String) {
         let is_terminated = true;
