@@ -161,7 +161,7 @@ use_archive() {
     install -D -m 644 /dev/stdin host1/etc/systemd/system/covey@ann.service.d/fault.conf
   prints "previous version of Covey runs again" as_ann 1 "sudo covey setup --yes"
   rm -r host1/etc/systemd/system/covey@ann.service.d
-  quietly as_ann 1 "sudo covey setup --yes"
+  quietly as_ann 1 "sudo covey setup --yes --with management"
   prints "nothing to do" as_ann 1 "sudo covey setup"
   [ "$(node_process 1 covey@ann)" != "$process" ]
   prints elsewhere visit 1
