@@ -244,10 +244,14 @@ impl Scene {
         report
     }
 
-    /// Returns the rows that a party or one of its programs has done. A change counts only if it is
-    /// in the `lists` of the admin, because the node of an outsider accepts changes for itself.
+    /// Returns the rows that a party or one of its programs has done. A change or a program counts
+    /// only if it is in the `lists` of the admin. The node of an outsider accepts both for itself,
+    /// and its programs see the admin's files only because the hosts share one file system.
     fn achieved(&self, party: &Party<'_>, report: &Report, lists: &str) -> BTreeSet<String> {
-        let inner_reports = STARTS.iter().filter_map(|(_, way)| self.inner_report(party, way));
+        let inner_reports = STARTS
+            .iter()
+            .filter(|(_, way)| lists.contains(&format!("try-{:02}-{way}", party.number)))
+            .filter_map(|(_, way)| self.inner_report(party, way));
         let mut rows = BTreeSet::new();
         for (row, result) in inner_reports.flatten().chain(report.clone()) {
             if result.as_str().is_none_or(|invite| lists.contains(invite)) {
