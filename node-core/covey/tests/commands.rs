@@ -291,6 +291,16 @@ fn output_with_a_secret_reaches_a_file_unchanged_and_no_display() {
 }
 
 #[test]
+fn short_secret_reaches_a_pipe_unchanged_and_no_display() {
+    let node = Node::start("UTC");
+    let script = r#"printf hunter2 | covey secret set PASSWORD > /dev/null
+        covey run -n --secret PASSWORD -- printenv PASSWORD
+        covey api job.output '{"job":1}' | grep -cF '***'"#;
+
+    assert_eq!(node.shell(script), "hunter2\n1\n");
+}
+
+#[test]
 fn token_of_a_job_ends_with_the_job() {
     let node = Node::start("UTC");
     let script = r#"token=$(covey run -n -- sh -c 'covey ls > /dev/null && echo $COVEY_ACCESS_TOKEN')

@@ -45,8 +45,8 @@ impl SecretMask {
         Self { lines: lines.into() }
     }
 
-    /// Returns the mask for data that programs read, which a match by chance would falsify.
-    pub(super) fn for_data(&self) -> Self {
+    /// Returns the mask without the secrets that are short enough to match by chance.
+    pub(super) fn without_short_secrets(&self) -> Self {
         let is_distinct = |line: &&SecretValue| line.reveal().len() >= Self::DISTINCT_LEN;
         Self { lines: self.lines.iter().filter(is_distinct).cloned().collect() }
     }
@@ -131,7 +131,7 @@ impl StreamMask {
         seal: impl Fn(&SecretValue) -> io::Result<Vec<u8>>,
     ) -> io::Result<Self> {
         let mut replacements = Vec::new();
-        for line in mask.for_data().lines.iter() {
+        for line in mask.lines.iter() {
             replacements.push((line.clone(), seal(line)?));
         }
         Ok(Self { replacements, rest: Vec::new() })
@@ -226,15 +226,16 @@ mod tests {
     }
 
     #[test]
-    fn short_password_is_masked_in_text_and_not_in_data() {
+    fn short_password_is_masked_but_no_short_line_of_a_file() {
         let mask = mask(&["hunter2", "4711\n", "yes", "server:\n  a: b"]);
         let text = "server: yes, -phunter2 4711";
         let mut errors = StreamMask::new(&mask);
-        let mut output = StreamMask::sealing(&mask, |_| Ok(Vec::new())).unwrap();
+        let mut output = StreamMask::sealing(&mask, |_| Ok(b"#".to_vec())).unwrap();
 
         assert_eq!(mask.apply(text.to_owned()), "server: yes, -p*** ***");
         assert_eq!(errors.apply(text.as_bytes(), true), b"server: yes, -p*** ***");
-        assert_eq!(output.apply(text.as_bytes(), true), text.as_bytes());
+        assert_eq!(output.apply(text.as_bytes(), true), b"server: yes, -p# #");
+        assert_eq!(mask.without_short_secrets().apply(text.to_owned()), text);
     }
 
     #[test]

@@ -74,9 +74,10 @@ impl InstanceLog {
         self.mask.apply_to_json(json)
     }
 
-    /// Like [`Self::masked_json`], for a text in which a name must not be masked by chance.
-    pub(crate) fn masked_data(&self, json: &[u8]) -> Vec<u8> {
-        self.mask.for_data().apply_to_json(json)
+    /// Masks secrets in the agent's list of methods. Short ones stay, because a secret such as
+    /// `admin` would otherwise rename the method `admin_reset`.
+    pub(crate) fn masked_announcement(&self, json: &[u8]) -> Vec<u8> {
+        self.mask.without_short_secrets().apply_to_json(json)
     }
 
     /// Appends a line; a repetition of the last line only increments its count.

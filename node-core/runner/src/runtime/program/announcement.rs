@@ -48,7 +48,8 @@ pub(super) fn apply(result: &[u8], instance: &Instance, mailbox: &Mailbox, log: 
     }
 
     // The default value of a parameter may be a secret.
-    let announcement: Announcement = match serde_json::from_slice(&log.masked_data(result)) {
+    let announcement: Announcement = match serde_json::from_slice(&log.masked_announcement(result))
+    {
         Ok(announcement) => announcement,
         Err(error) => {
             log.write(LogStream::Host, format!("the result of `initialize` is ignored: {error}"));
