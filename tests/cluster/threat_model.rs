@@ -244,14 +244,17 @@ impl Scene {
         report
     }
 
-    /// Returns the rows that a party or one of its programs has done. A change or a program counts
-    /// only if it is in the `lists` of the admin. The node of an outsider accepts both for itself,
-    /// and its programs see the admin's files only because the hosts share one file system.
+    /// Returns the rows that a party or one of its programs has done. A change counts only if it is
+    /// in the `lists` of the admin, because the node of an outsider accepts changes for itself.
     fn achieved(&self, party: &Party<'_>, report: &Report, lists: &str) -> BTreeSet<String> {
+        // A program on such a node sees the admin's files only because the hosts share a disk.
+        let has_own_cluster = matches!(party.name, "stranger" | "removed member");
+        let is_listed = |way| lists.contains(&format!("try-{:02}-{way}", party.number));
         let inner_reports = STARTS
             .iter()
-            .filter(|(_, way)| lists.contains(&format!("try-{:02}-{way}", party.number)))
+            .filter(|(_, way)| !has_own_cluster || is_listed(way))
             .filter_map(|(_, way)| self.inner_report(party, way));
+
         let mut rows = BTreeSet::new();
         for (row, result) in inner_reports.flatten().chain(report.clone()) {
             if result.as_str().is_none_or(|invite| lists.contains(invite)) {

@@ -103,6 +103,8 @@ test("update that fails the chosen probe waits, and goes back on request", async
     const probes = page.getByRole("list", { name: "Probes" });
     const readState = async () =>
       (await node.call("agent.history", { name: "shop" }))[0].state.kind;
+    const readProbes = async () =>
+      (await node.call("agent.spec", { name: "shop" })).probes;
     const script = `cd $COVEY_DATA; rm -f cart; touch $PAGE; ${SERVER[2]}`;
     await node.covey(
       ...["start", "shop", "--port", "0", "--keep-data", "--env", "PAGE=cart"],
@@ -117,6 +119,7 @@ test("update that fails the chosen probe waits, and goes back on request", async
     await expect(page.getByLabel("Probe path")).toBeHidden();
     await go(page, "#/agents/shop");
     await expect(probes).toContainText(/Up: .*of its probe/);
+    await expect.poll(readProbes).toEqual(["/cart"]);
     await expect.poll(readState).toBe("current");
     await waitUntilRecorded(node, "shop");
 
@@ -131,5 +134,6 @@ test("update that fails the chosen probe waits, and goes back on request", async
     await press("Go back now", page.getByRole("dialog"));
     await expect.poll(readState).toBe("failed");
     await expect(probes).toContainText(/Up: .*of its probe/);
+    await expect.poll(readProbes).toEqual(["/cart"]);
   });
 });
